@@ -59,6 +59,13 @@ groups:
         annotations:
           summary: Callers of {{ $labels.name }} have other methods or types than its nodes ({{ $labels.kind }}).
           action: "`quorate status` names the method. Finish the deploy, or take it back."
+      - alert: QuorateOverloaded
+        # A refusal counts for a minute, so one burst is over before `for` is.
+        expr: sum by (name) (quorate_actor_problems{kind="overloaded"}) > 0
+        for: 3m
+        annotations:
+          summary: Nodes are overloaded, and refuse calls to {{ $labels.name }}.
+          action: "`quorate status` names the nodes. Check their processors, the store and the slowest handlers."
       - alert: QuorateMailboxFull
         # A rate needs two samples in its range. One burst is over before `for` is.
         expr: sum by (actor, instance) (rate(quorate_mailbox_full_total[4m])) > 0

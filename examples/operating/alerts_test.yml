@@ -34,6 +34,8 @@ tests:
         values: 0 1 1 0x17 1x20
       - series: quorate_actor_problems{name="global/carts", kind="entries_fail", instance="a"}
         values: 0 1 1 0x17 1x20
+      - series: quorate_actor_problems{name="global/carts", kind="overloaded", instance="a"}
+        values: 0 1 1 0x17 1x20
       - series: quorate_replica_stopped{instance="c"}
         values: 0x50 1x20
       - series: quorate_replica_disk_used_ratio{instance="c"}
@@ -122,6 +124,15 @@ tests:
             exp_annotations:
               summary: The store keeps failing for the entries of global/carts.
               action: "`quorate status` has the error. Check the disks of the regions, or the database."
+      - eval_time: 2m
+        alertname: QuorateOverloaded
+      - eval_time: 30m
+        alertname: QuorateOverloaded
+        exp_alerts:
+          - exp_labels: { name: global/carts }
+            exp_annotations:
+              summary: Nodes are overloaded, and refuse calls to global/carts.
+              action: "`quorate status` names the nodes. Check their processors, the store and the slowest handlers."
       - eval_time: 8m
         alertname: QuorateMailboxFull
       - eval_time: 40m

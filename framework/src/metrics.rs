@@ -57,6 +57,7 @@ const ERRORS: &[&str] = &[
     "unencodable",
     "request_key",
     "not_saved",
+    "busy",
 ];
 /// The labels of the [`ExitReason`](crate::ExitReason)s that are failures.
 const FAILURES: &[&str] = &[

@@ -1,9 +1,12 @@
-//! The part of one actor in a [hold](crate::lease::hold) of its lease.
+//! The part of one actor in a [hold](crate::lease::hold) of its lease, and in
+//! [admission](crate::admission).
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::Waker;
 
 use super::Header;
+use crate::admission::ActorAdmission;
 use crate::lease::hold::{Hold, HoldState};
 
 impl Header {
@@ -31,6 +34,11 @@ impl Header {
         self.lease
             .as_ref()
             .is_some_and(|it| it.is_busy.load(Ordering::Relaxed))
+    }
+
+    #[inline]
+    pub(crate) fn admission(&self) -> Option<&Arc<ActorAdmission>> {
+        self.lease.as_ref()?.admission.as_ref()
     }
 
     #[inline]

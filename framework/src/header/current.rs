@@ -235,6 +235,11 @@ pub(crate) fn is_set() -> bool {
     with(|_, _| ()).is_some()
 }
 
+/// True while the caller runs on behalf of an actor with a lease.
+pub(crate) fn has_lease() -> bool {
+    with(|header, _| header.lease().is_some()).unwrap_or(false)
+}
+
 /// True while the caller runs on behalf of an actor that was told to end.
 pub(crate) fn is_stopping() -> bool {
     with(|header, _| header.signals.signal().is_some()).unwrap_or(false)

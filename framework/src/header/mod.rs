@@ -7,7 +7,7 @@
 //! policy, parent       how the actor is restarted and stopped; its supervisor
 //! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
 //! label, header_ref    its name in reports; references to a header
-//! busy, open_work      its part in a hold of its lease; the work that its stop waits for
+//! busy, open_work      its part in holds and in admission; the work that its stop waits for
 //! address, ref_name    its number and its name for other nodes
 //! ```
 //!
@@ -43,6 +43,7 @@ use tokio::sync::Notify;
 
 pub(crate) use self::header_ref::{HasHeader, HeaderRef, WeakHeaderRef};
 pub(crate) use self::parent::Parent;
+use crate::admission::ActorAdmission;
 use crate::header::deadlock::WaitEdges;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
@@ -112,6 +113,18 @@ struct HeldLease {
     highest: Arc<FencingTable>,
     /// See [`Header::note_busy`].
     is_busy: AtomicBool,
+    admission: Option<Arc<ActorAdmission>>,
+}
+
+impl HeldLease {
+    fn new(lease: Lease, highest: Arc<FencingTable>) -> Box<Self> {
+        Box::new(Self {
+            admission: lease.admission.clone().map(ActorAdmission::new),
+            lease,
+            highest,
+            is_busy: AtomicBool::new(false),
+        })
+    }
 }
 
 /// Proof that [`Header::begin`] has begun an incarnation. Its holder runs that incarnation.
@@ -136,13 +149,7 @@ impl Header {
     ) -> Self {
         crate::metrics::register(actor_type);
         let (id, label) = (ActorId::next(), label.map(Box::new));
-        let lease = lease.map(|(lease, highest)| {
-            Box::new(HeldLease {
-                lease,
-                highest,
-                is_busy: AtomicBool::new(false),
-            })
-        });
+        let lease = lease.map(|(lease, highest)| HeldLease::new(lease, highest));
         Self {
             id,
             actor_type,

@@ -41,8 +41,8 @@
 //! Actor, Storable      the methods that other nodes may call; the schema of a stored value
 //! ActorAddress, Peer   the name in an address; the ref for an address
 //! ChildSpec, Spec      the store, name, policy, lifetime, view and watch of a placed actor
-//! Lease, Validity      the end of a lease, its holds, and the work that waits for it
-//! Redirector           held casts, early calls, absent actors, refs that move with another one
+//! Lease, Validity      the end of a lease, its holds and its admission, and the work that waits
+//! Redirector           held casts, early and refused calls, absent actors, refs that move along
 //! SchemaCheck          the stored types of a program
 //! StateStore           rows, wake-ups, the hold of a restore, the status of the outbox
 //! StoredState          the facts of a record, and its reduced forms
@@ -65,6 +65,10 @@ pub use crate::header::ref_name::RefName;
 pub use crate::lease::hold::Hold;
 pub use crate::lease::shared_log::SharedLog;
 pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
+
+// Admission.
+pub use self::work::{admission_queue, deadline_of, refuse_as_busy};
+pub use crate::admission::{AdmissionQueue, RetryBudget, StoreSlot};
 
 // The rows of a store.
 pub use crate::storage::{

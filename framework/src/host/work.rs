@@ -1,13 +1,17 @@
 //! Questions and orders of a host about the actors that it runs, and about those that it does not.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::time::Instant;
 
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::To;
+use crate::actor::request::Refusal;
+use crate::actor::request::reply::{Port, ReplyPort};
 use crate::actor::system::System;
+use crate::admission::AdmissionQueue;
 use crate::lease::Lease;
 use crate::storage::{Courier, SaveError, StateStore, StoredState, empty_outbox};
 
@@ -40,6 +44,23 @@ pub fn set_evicted<A: Actor>(actor: &ActorRef<A>, is_evicted: bool) {
             cell.notify();
         }
     }
+}
+
+/// Creates the admission for the actors of one name. Their store gives a request up after
+/// `store_timeout`.
+pub fn admission_queue(system: &System, store_timeout: Duration) -> Arc<AdmissionQueue> {
+    let scheduler = Arc::clone(system.scheduler());
+    Arc::new(AdmissionQueue::new(scheduler, store_timeout))
+}
+
+/// Returns the deadline of the caller at a port.
+pub fn deadline_of<T: Send + 'static>(reply: &ReplyPort<T>) -> Option<Instant> {
+    Port::deadline(reply)
+}
+
+/// Answers [`CallError::Busy`](crate::CallError::Busy) for a call that has had no effect.
+pub fn refuse_as_busy<T: Send + 'static>(mut reply: ReplyPort<T>) {
+    reply.refuse(Refusal::Busy);
 }
 
 /// Delivers the outbox in a store, and completes when it is empty. No actor may use the store

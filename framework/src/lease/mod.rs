@@ -18,6 +18,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering, fence};
 
+use crate::admission::AdmissionQueue;
 use crate::lease::fencing::FencingToken;
 use crate::lease::shared_log::{KeyLog, SharedLog};
 
@@ -77,6 +78,8 @@ pub struct Lease {
     /// The number of threads that run code under this lease.
     running: Arc<AtomicUsize>,
     pub(crate) hold: Option<Arc<hold::HoldState>>,
+    /// `None` for an actor that admits all calls.
+    pub(crate) admission: Option<Arc<AdmissionQueue>>,
     /// `None` for an actor that writes its own log lines.
     pub(crate) log: Option<Arc<KeyLog>>,
 }
@@ -103,6 +106,7 @@ impl Lease {
             validity,
             running: Arc::default(),
             hold: Some(Arc::default()),
+            admission: None,
             log: None,
         }
     }
@@ -111,12 +115,16 @@ impl Lease {
     #[must_use]
     pub fn restricted(&self, validity: impl Validity) -> Self {
         Self {
-            token: self.token,
             validity: Arc::new(Both(Arc::clone(&self.validity), validity)),
-            running: Arc::clone(&self.running),
-            hold: self.hold.clone(),
-            log: self.log.clone(),
+            ..self.clone()
         }
+    }
+
+    /// Returns this lease for actors whose calls are admitted by this queue, or all admitted.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_admission(self, admission: Option<Arc<AdmissionQueue>>) -> Self {
+        Self { admission, ..self }
     }
 
     /// Returns this lease with another validity, which must end with this lease at the latest. A

@@ -52,7 +52,8 @@ impl SubscriptionError {
     /// Returns whether a later attempt may succeed. `was_refused` says that the method has not run.
     pub(super) fn may_pass(&self, was_refused: bool) -> bool {
         use CallError::{
-            Exited, Full, Gone, LeaseExpired, NoReply, NodeDown, NotSaved, Overloaded, Timeout,
+            Busy, Exited, Full, Gone, LeaseExpired, NoReply, NodeDown, NotSaved, Overloaded,
+            Timeout,
         };
         match self {
             Self::Read(error) => matches!(error, ReadError::Unavailable(_)),
@@ -65,6 +66,7 @@ impl SubscriptionError {
                     | Gone
                     | Exited(_)
                     | Full
+                    | Busy
                     | Overloaded
                     | NodeDown
                     | NoReply

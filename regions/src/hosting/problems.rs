@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard};
+use std::time::Duration;
 
-use quorate::host::Mutex;
+use quorate::host::{AdmissionQueue, Mutex, admission_queue};
 use quorate::{ExitReason, StartError, StoredState, System};
 
 use crate::cluster_time::ClusterTime;
 use crate::id::{ResourceId, name_of};
-use crate::report::{ActorProblem, Finding, ProblemReport, ProblemTable, Subject};
+use crate::report::{ActorProblem, Finding, ProblemReport, ProblemTable, Subject, metrics};
 
 /// The problems of the actors under one lease.
 pub(crate) struct LeaseProblems {
@@ -27,6 +28,10 @@ pub(crate) struct NodeProblems {
     leases: BTreeMap<ResourceId, Arc<LeaseProblems>>,
     /// The methods that this node has refused, by the type of their actor.
     refused: BTreeMap<&'static str, LeaseProblems>,
+    /// The admission of each name that this node has held, by its name in metrics.
+    admissions: BTreeMap<String, (Arc<AdmissionQueue>, LeaseProblems)>,
+    /// The time after which a save ends in doubt.
+    term: Duration,
     report: ProblemReport,
 }
 
@@ -110,12 +115,14 @@ impl LeaseProblems {
 
 impl NodeProblems {
     /// Creates the list for the actors of the application's system.
-    pub(crate) fn new(system: System, clock: ClusterTime) -> Self {
+    pub(crate) fn new(system: System, clock: ClusterTime, term: Duration) -> Self {
         Self {
             system,
             clock,
             leases: BTreeMap::new(),
             refused: BTreeMap::new(),
+            admissions: BTreeMap::new(),
+            term,
             report: ProblemReport::default(),
         }
     }
@@ -132,6 +139,16 @@ impl NodeProblems {
         problems
     }
 
+    /// Returns the admission that all leases of a name share. Its refusals count as a problem.
+    pub(crate) fn admission(&mut self, of: &ResourceId) -> Arc<AdmissionQueue> {
+        let entry = self.admissions.entry(name_of(of));
+        let (queue, _) = entry.or_insert_with_key(|name| {
+            let problems = LeaseProblems::new(Subject::Keys(name.clone()), self.clock.of(of));
+            (admission_queue(&self.system, self.term), problems)
+        });
+        Arc::clone(queue)
+    }
+
     /// Forgets the problems of a lease. The next holder finds those that remain.
     pub(crate) fn end_lease(&mut self, of: &ResourceId) {
         self.leases.remove(of);
@@ -140,10 +157,21 @@ impl NodeProblems {
     /// Returns a sentence for each name and kind of problem, and logs those that are new.
     pub(crate) fn review(&mut self) -> Vec<String> {
         self.note_refused_methods();
+        self.note_refused_calls();
         let all = self.leases.values().map(Arc::as_ref);
+        let all = all.chain(self.admissions.values().map(|(_, problems)| problems));
         let all = all.chain(self.refused.values());
         let findings = all.flat_map(LeaseProblems::review).collect();
         self.report.update(findings)
+    }
+
+    fn note_refused_calls(&self) {
+        for (name, (queue, problems)) in &self.admissions {
+            if let calls @ 1.. = queue.take_refused() {
+                metrics::refused(name, calls);
+                problems.note_failure(ActorProblem::Overloaded, "", String::new());
+            }
+        }
     }
 
     fn note_refused_methods(&mut self) {

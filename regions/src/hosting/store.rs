@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
-use quorate::host::{RestoreHold, RowStore};
+use quorate::host::{AdmissionQueue, RestoreHold, RowStore};
 use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
@@ -57,6 +57,8 @@ pub(crate) struct LeaseStore {
     /// The time at which the lease began.
     began: SystemTime,
     pub(crate) problems: Arc<LeaseProblems>,
+    /// The admission of the name on this node.
+    pub(crate) queue: Arc<AdmissionQueue>,
     /// `None` for a shard, whose state is its marker.
     pub(crate) rows: Option<Arc<dyn StateRows>>,
     /// Set when an operator stops the actor, whose end is no failure then.
@@ -72,7 +74,7 @@ impl LeaseStore {
         cell: Arc<ValidityCell>,
         clock: ClusterTime,
         starts: Arc<StartNotes>,
-        problems: Arc<LeaseProblems>,
+        (problems, queue): (Arc<LeaseProblems>, Arc<AdmissionQueue>),
         rows: Option<Arc<dyn StateRows>>,
         form: &'static HoldForm,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
@@ -84,6 +86,7 @@ impl LeaseStore {
             clock,
             starts,
             problems,
+            queue,
             rows,
             operator_stop: OnceLock::new(),
             send: Arc::new(send),

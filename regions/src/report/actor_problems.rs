@@ -26,6 +26,8 @@ pub(crate) enum ActorProblem {
     Blocked,
     /// A restore holds durable messages and reminders back (B13). The key is empty.
     RestoreHold,
+    /// The node refuses calls, because it could not answer them in time. The key is empty.
+    Overloaded,
     /// No node's program reads the saved state, or the arguments of a child.
     UnknownState,
     /// Another node has sent a method with other types. The key is the method.
@@ -55,6 +57,7 @@ impl ActorProblem {
         match self {
             Self::Blocked => "blocked",
             Self::RestoreHold => "restore_hold",
+            Self::Overloaded => "overloaded",
             Self::UnknownState => "unknown_state",
             Self::SchemaMismatch => "schema_mismatch",
             Self::UnknownMessage => "unknown_message",

@@ -15,6 +15,7 @@ const REQUEST: &str = "quorate_region_request_seconds";
 const SILENCE: &str = "quorate_region_silence_total";
 const EXPIRED: &str = "quorate_leases_expired_total";
 const MOVES: &str = "quorate_moves_total";
+const REFUSED: &str = "quorate_calls_refused_total";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
 const ACTOR_PROBLEMS: &str = "quorate_actor_problems";
 
@@ -33,6 +34,7 @@ fn describe() {
         ACTOR_PROBLEMS,
         "Keys or methods of this name that have this kind of problem on this node."
     );
+    describe_counter!(REFUSED, "Calls that this node has refused as overloaded.");
     describe_counter!(EXPIRED, "Leases that this node did not renew in time.");
     describe_counter!(
         MOVES,
@@ -53,6 +55,7 @@ pub(crate) fn register<'a>(
         for (_, cause) in MoveCause::ALL {
             counter!(MOVES, "name" => name.clone(), "cause" => cause).increment(0);
         }
+        counter!(REFUSED, "name" => name.clone()).increment(0);
         counter!(EXPIRED, "name" => name).increment(0);
     }
 }
@@ -73,6 +76,11 @@ pub(crate) fn asked(region: &RegionName, answered_after: Option<Duration>) {
         Some(time) => histogram!(REQUEST, "region" => region).record(time),
         None => counter!(SILENCE, "region" => region).increment(1),
     }
+}
+
+/// Counts the calls to a name that admission has refused.
+pub(crate) fn refused(name: &str, calls: u64) {
+    counter!(REFUSED, "name" => name.to_owned()).increment(calls);
 }
 
 /// Counts a lease that was not renewed in time.

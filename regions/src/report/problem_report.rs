@@ -84,6 +84,9 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ActorProblem::RestoreHold => format!(
             "a restore holds the durable messages and reminders of {name} back; if its command has ended, run it again, or use `quorate restore --abandon`"
         ),
+        ActorProblem::Overloaded => format!(
+            "{name} is overloaded here, and has refused calls with Busy within the last minute; check the processor, the store and the slowest handlers, or send less"
+        ),
         ActorProblem::UnknownState => format!(
             "{actor} cannot start, because no node's program reads the type of the saved data, which is kept; deploy a program with `#[saved(from = OldState)]`, or the one that saved it"
         ),

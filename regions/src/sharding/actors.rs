@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use quorate::host::{Mutex, erased};
+use quorate::host::{Mutex, StoreSlot, erased};
 use quorate::{ExitReason, Restart, StartError, System};
 use tokio::sync::{Notify, watch};
 
@@ -185,6 +185,7 @@ impl ShardActors {
         self: &Arc<Self>,
         key: &str,
         spec: Box<dyn KeySpec>,
+        slot: Option<StoreSlot>,
     ) -> Result<Running, StartError> {
         let (lease, validity) = self.lease.of_key(key);
         let records = Arc::clone(&self.data.records);
@@ -197,6 +198,7 @@ impl ShardActors {
             validity,
             is_keyed,
         ));
+        store.set_first_slot(slot.filter(|_| !spec.has_store()));
         let mut known = self.known.lock();
         if known.is_closed || !self.admission().is_open_for(Caller::Stopping) {
             return Err(StartError::LeaseExpired);
@@ -227,6 +229,7 @@ impl ShardActors {
             let result =
                 result.unwrap_or_else(|_| Err(StartError::Failed(ExitReason::error(too_slow()))));
             let has_started = result.is_ok();
+            store.set_first_slot(None);
             if result != Err(StartError::Ignored) {
                 actors.data.count_start(has_started);
             }

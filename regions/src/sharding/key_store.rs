@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{Mutex, RestoreHold, RowStore};
+use quorate::host::{AdmissionQueue, Mutex, RestoreHold, RowStore, StoreSlot};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 
@@ -28,6 +28,7 @@ pub(crate) struct KeyStore {
 struct Shared {
     key: String,
     records: Arc<ShardRecords>,
+    queue: Arc<AdmissionQueue>,
     lifetime: Option<Duration>,
     loaded: Mutex<Loaded>,
     due: watch::Sender<Option<DueTimes>>,
@@ -41,6 +42,8 @@ struct Loaded {
     /// Set by the first load. A restart or a failed save does not end the lifetime.
     running: Option<RunningKey>,
     last: LastRecord,
+    /// The slot with which the start was admitted, until the load takes it.
+    first_slot: Option<StoreSlot>,
 }
 
 /// The times at which the holder must act for a key whose actor does not run.
@@ -81,6 +84,7 @@ impl KeyStore {
         let shared = Arc::new(Shared {
             key: key.to_owned(),
             records,
+            queue: Arc::clone(&shard.queue),
             lifetime,
             loaded: Mutex::default(),
             due: watch::Sender::default(),
@@ -99,6 +103,10 @@ impl KeyStore {
         self.shared.due.subscribe()
     }
 
+    pub(crate) fn set_first_slot(&self, slot: Option<StoreSlot>) {
+        self.shared.loaded.lock().first_slot = slot;
+    }
+
     /// Frees the record when the actor has ended. A ref to the actor may keep this store for long.
     pub(crate) fn release(&self) {
         *self.shared.loaded.lock() = Loaded::default();
@@ -115,10 +123,12 @@ impl Shared {
         let facts = self.loaded.lock().last.replace(state.as_ref());
         let record = record_of(state, self.loaded.lock().arguments.clone());
         let mut due = DueTimes::of(&record);
+        let slot = self.queue.store_slot();
         due.expires_at = self
             .records
             .save_in_order(&self.key, record, self.lifetime, facts, ordered)
             .await?;
+        slot.saved();
         self.due.send_replace(Some(due));
         Ok(())
     }
@@ -129,6 +139,8 @@ impl StateStore for KeyStore {
         let own = Arc::clone(&self.shared);
         Box::pin(async move {
             let is_running = own.loaded.lock().running.is_some();
+            let slot = own.loaded.lock().first_slot.take();
+            let slot = slot.unwrap_or_else(|| own.queue.store_slot());
             let found = if is_running {
                 own.records.load(&own.key).await?
             } else {
@@ -136,6 +148,7 @@ impl StateStore for KeyStore {
                 own.loaded.lock().running = Some(running);
                 found
             };
+            slot.loaded();
             let record = found.record.unwrap_or_default();
             own.due.send_replace(Some(DueTimes::of(&record)));
             let state = record.state.map(stored);

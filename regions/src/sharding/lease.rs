@@ -38,9 +38,10 @@ impl ShardLease {
         self.lease.epoch()
     }
 
-    /// Returns the lease for the shard's own actor.
+    /// Returns the lease for the shard's own actor, which must answer operators under any load.
     pub(super) fn of_shard(&self) -> Lease {
-        self.lease.shared(&self.log, None).never_held()
+        let lease = self.lease.shared(&self.log, None);
+        lease.never_held().with_admission(None)
     }
 
     /// Returns the lease by which the actors of all keys are held.

@@ -12,7 +12,10 @@ mod unsent;
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
-use quorate::host::{DurableAttempt, KeyAnswer, MarkQuery, Mutex, Released, SharedLog, erased};
+use quorate::host::{
+    DurableAttempt, KeyAnswer, MarkQuery, Mutex, Released, SharedLog, StoreSlot, deadline_of,
+    erased, refuse_as_busy,
+};
 use quorate::prelude::*;
 use quorate::{CallError, SaveError};
 use serde::Serialize;
@@ -47,8 +50,13 @@ pub(super) type EncodedAnswer = Result<Vec<u8>, Refused>;
 
 /// The actors of one shard that run on this node under one lease, without their type.
 pub(crate) trait HeldShard: RestoreTarget + 'static {
-    /// Returns the address of the key's actor.
-    fn open(self: Arc<Self>, key: String) -> Task<Opened>;
+    /// Returns the address of the key's actor. An actor that starts takes `slot` for its load.
+    fn open(self: Arc<Self>, key: String, slot: Option<StoreSlot>) -> Task<Opened>;
+
+    /// Returns whether [`open`](Self::open) would start an actor.
+    fn would_start(&self, _key: &str) -> bool {
+        false
+    }
 
     /// Stops a keyed actor, and deletes its record.
     fn forget(self: Arc<Self>, _key: String) -> Task<Result<(), Refused>> {
@@ -197,7 +205,7 @@ impl Shard {
         self.open_for(Caller::Other, key, reply);
     }
 
-    /// As `open`, for a call of an actor. A shard that moves serves such calls first.
+    /// As `open`, for a message that is never refused. A shard that moves serves it first.
     pub(crate) fn open_for_actor(&mut self, key: String, stops: bool, reply: ReplyPort<Opened>) {
         let caller = if stops {
             Caller::Stopping
@@ -361,16 +369,22 @@ impl Shard {
 
 impl Shard {
     /// Answers a node whose calls have followed its request for a key.
-    pub(super) fn open_ahead(shard: ActorRef<Self>, key: String) -> Task<KeyAnswer> {
+    pub(super) fn open_ahead(
+        shard: ActorRef<Self>,
+        key: String,
+        timeout: Option<Duration>,
+    ) -> Task<Option<KeyAnswer>> {
+        let timeout = timeout.map_or(OPEN_TIMEOUT, |it| it.min(OPEN_TIMEOUT));
         Box::pin(async move {
-            match shard.open(key).timeout(OPEN_TIMEOUT).await {
+            Some(match shard.open(key).timeout(timeout).await {
                 Ok(Opened::Running(KeyAddress { actor, epoch })) => {
                     KeyAnswer::Running(actor, epoch)
                 }
                 Ok(Opened::Failed(why)) => KeyAnswer::Failed(why),
+                Err(CallError::Busy) => return None,
                 Err(CallError::Gone) => KeyAnswer::Ended,
                 Ok(Opened::Moving) | Err(_) => KeyAnswer::Later,
-            }
+            })
         })
     }
 
@@ -379,18 +393,21 @@ impl Shard {
             return reply.send(refused.into());
         }
         let held = Arc::clone(&self.held);
-        let opened = async move {
-            if let Err(refused) = held.data().check_store().await {
-                return refused.into();
+        let is_new_work = caller == Caller::Other && held.would_start(&key);
+        self.spawn(async move {
+            let mut slot = None;
+            if let Some(deadline) = deadline_of(&reply).filter(|_| is_new_work) {
+                slot = held.data().store.queue.admit_start(deadline.into()).await;
+                if slot.is_none() {
+                    return refuse_as_busy(reply);
+                }
+                // The shard may have begun to move during the wait.
+                if !held.data().admission.is_open_for(caller) {
+                    return reply.send(Opened::Moving);
+                }
             }
-            let opened = Arc::clone(&held).open(key.clone()).await;
-            let has_failed = matches!(opened, Opened::Failed(_));
-            if has_failed && held.data().move_if_unreadable(&key, None).await {
-                return Opened::Moving;
-            }
-            opened
-        };
-        self.spawn(async move { reply.send(opened.await) });
+            reply.send(open(held, key, slot).await);
+        });
     }
 
     fn answer_encoded<T: Serialize, F>(
@@ -423,6 +440,18 @@ impl Shard {
         while self.requests.try_join_next().is_some() {}
         self.requests.spawn(erased(request));
     }
+}
+
+async fn open(held: Arc<dyn HeldShard>, key: String, slot: Option<StoreSlot>) -> Opened {
+    if let Err(refused) = held.data().check_store().await {
+        return refused.into();
+    }
+    let opened = Arc::clone(&held).open(key.clone(), slot).await;
+    let has_failed = matches!(opened, Opened::Failed(_));
+    if has_failed && held.data().move_if_unreadable(&key, None).await {
+        return Opened::Moving;
+    }
+    opened
 }
 
 fn encoded(answer: &impl Serialize) -> EncodedAnswer {

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::Instant;
+
 use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
@@ -20,16 +22,20 @@ use crate::runtime::panics;
 use crate::storage::DurableAttempt;
 
 impl<A: Actor> ActorCell<A> {
-    /// Finds the requested method, and checks that there is room for a message, before its body is
-    /// decoded.
+    /// Finds the requested method, and checks that the message is admitted and has room, before its
+    /// body is decoded.
     fn admit(
         &self,
         head: &MessageHead,
+        deadline: Option<Instant>,
         has_room: bool,
     ) -> Result<&'static IncomingMethod<A>, Refusal> {
         let method = self.method(head.id)?;
         if method.shape != head.shape {
             return Err(self.refuse_shape(method));
+        }
+        if deadline.is_some_and(|it| !self.admits(head.token, it)) {
+            return Err(Refusal::Busy);
         }
         self.check_room(has_room).map(|()| method)
     }
@@ -192,12 +198,12 @@ impl<A: Actor> ActorCell<A> {
         has_room: bool,
         ext: impl FnOnce() -> Option<PoolBox<MessageExt<A>>>,
     ) -> Result<(), Refusal> {
-        let method = self.admit(head, has_room).inspect_err(|_| port.defuse())?;
+        let deadline = head.deadline.map(|left| Instant::now() + left);
+        let method = (self.admit(head, deadline, has_room)).inspect_err(|_| port.defuse())?;
         let Ok(mut envelope) = (method.decode)(body, RemotePort::none()) else {
             port.defuse();
             return Err(Refusal::Malformed);
         };
-        let deadline = head.deadline.map(|left| tokio::time::Instant::now() + left);
         A::port(&mut envelope).attach(port, deadline);
         let ext = ext();
         // The message takes the room that its sender has waited for, once that is dropped. Or

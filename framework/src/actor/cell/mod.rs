@@ -54,6 +54,8 @@ use std::sync::{Arc, OnceLock};
 use std::task::Waker;
 use std::time::Duration;
 
+use tokio::time::Instant;
+
 use self::handover::Handover;
 pub(crate) use self::refuse::refuse;
 use self::schedule::SelfPtr;
@@ -64,6 +66,7 @@ use crate::actor::cell::state::StateCell;
 use crate::actor::request::Refusal;
 use crate::actor::start::start_fn::StartFn;
 use crate::actor::system::System;
+use crate::admission::MailboxLoad;
 use crate::header::current::ActingActor;
 use crate::header::exit::ExitReason;
 use crate::header::link::{ExitError, ExitSignal, LinkEnd, Via};
@@ -72,6 +75,7 @@ use crate::header::policy::{Policy, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{HasHeader, Header, HeaderRef};
 use crate::id::ActorId;
+use crate::lease::fencing::FencingToken;
 use crate::runtime::erased::erased;
 use crate::runtime::inline::HandlerTime;
 use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Schedule};
@@ -298,6 +302,23 @@ impl<A: Actor> ActorCell<A> {
         } else {
             Err(NoRoom::Full)
         }
+    }
+
+    /// Whether a call from the sender of `token` is [admitted](crate::admission).
+    #[inline]
+    pub(crate) fn admits(&self, token: FencingToken, deadline: Instant) -> bool {
+        let Some(admission) = self.header.admission() else {
+            return true;
+        };
+        admission.admit(
+            self.load(),
+            deadline.into_std(),
+            token != FencingToken::NONE,
+        )
+    }
+
+    pub(crate) fn load(&self) -> MailboxLoad {
+        MailboxLoad::new(self.mailbox.filled(), &self.handler_time)
     }
 
     /// Sends an item. Gives it back when it is not accepted now.

@@ -58,6 +58,11 @@ impl Sampler {
         }
     }
 
+    /// Returns the number of messages whose handlers have begun.
+    pub(crate) fn begun(&self) -> u64 {
+        self.count
+    }
+
     /// Counts a message whose handler begins now. `None` when it is not measured.
     #[inline]
     pub(crate) fn begin<A: Actor>(&mut self) -> Option<Sample> {

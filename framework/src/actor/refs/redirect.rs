@@ -11,21 +11,24 @@
 //! in a message, if it is newer. Calls do not: that instance may still fail to start.
 
 mod early;
+mod waiting;
 
 use std::fmt;
-use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use self::early::Awake;
 pub use self::early::EarlyRedirector;
 pub(crate) use self::early::EarlyTarget;
+pub(crate) use self::waiting::{Locating, Waiter};
 use super::actor_ref::ActorRef;
 use super::held_casts::{CastLimits, HeldCasts};
 use super::raw_ref::{RawRef, To};
 use crate::actor::Actor;
+use crate::admission::RetryBudget;
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, Rank, RefName};
 use crate::id::ActorId;
@@ -47,13 +50,11 @@ pub(crate) struct RedirectTarget<A: Actor> {
     pub(crate) held_casts: OnceLock<Arc<HeldCasts<A>>>,
     /// See [`Redirector::choose_among_many`].
     has_many_actors: OnceLock<()>,
+    /// See [`Redirector::share_retries`].
+    retries: OnceLock<Arc<RetryBudget>>,
     /// A pointer, so that only a program that makes such a ref compiles the wait.
-    locating: fn(Arc<Self>, u64) -> Locating<A>,
+    locating: fn(Arc<Self>, u64, Instant) -> Locating<A>,
 }
-
-/// The wait of a call for its next location, and the version of that location.
-pub(crate) type Locating<A> =
-    Pin<Box<dyn Future<Output = Result<(Option<RawRef<A>>, u64), ExitReason>> + Send>>;
 
 type Locate<A> = Arc<dyn Fn(Redirector<A>) + Send + Sync>;
 
@@ -65,6 +66,8 @@ pub(crate) struct Located<A: Actor> {
     pub(crate) failure: Option<ExitReason>,
     /// Whether the last lookup has found that there is no such actor.
     is_absent: bool,
+    /// Changes when the actor's node refuses the calls that wait.
+    refusals: u32,
     /// Grows with each new location. A call that was refused waits for a higher one.
     pub(crate) version: u64,
     pub(crate) epoch: u64,
@@ -94,6 +97,7 @@ impl<A: Actor> Clone for Located<A> {
             raw: self.raw.clone(),
             failure: self.failure.clone(),
             is_absent: self.is_absent,
+            refusals: self.refusals,
             version: self.version,
             epoch: self.epoch,
             shared_epoch: self.shared_epoch.clone(),
@@ -110,6 +114,7 @@ impl<A: Actor> RedirectTarget<A> {
             raw: None,
             failure: None,
             is_absent: false,
+            refusals: 0,
             version: 0,
             epoch: 0,
             shared_epoch: None,
@@ -127,15 +132,8 @@ impl<A: Actor> RedirectTarget<A> {
             moves_with: OnceLock::new(),
             held_casts: OnceLock::new(),
             has_many_actors: OnceLock::new(),
-            locating: |target, after| {
-                Box::pin(async move {
-                    let located = target.next_for_call(after).await;
-                    match located.failure {
-                        Some(reason) => Err(reason),
-                        None => Ok((located.raw, located.version)),
-                    }
-                })
-            },
+            retries: OnceLock::new(),
+            locating: Self::boxed_wait,
         })
     }
 
@@ -151,6 +149,7 @@ impl<A: Actor> RedirectTarget<A> {
             moves_with: self.moves_with.clone(),
             held_casts: self.held_casts.clone(),
             has_many_actors: self.has_many_actors.clone(),
+            retries: self.retries.clone(),
             locating: self.locating,
         })
     }
@@ -211,19 +210,6 @@ impl<A: Actor> RedirectTarget<A> {
         Some((at.clone(), located.version))
     }
 
-    /// Waits for the [next](Self::next) location of a call, which must not overtake held casts.
-    pub(crate) async fn next_for_call(self: Arc<Self>, after: u64) -> Located<A> {
-        if let Some(casts) = self.held_casts.get() {
-            casts.flushed().await;
-        }
-        self.next(after, true).await
-    }
-
-    /// Returns [`next_for_call`](Self::next_for_call) in a box.
-    pub(crate) fn locating(self: &Arc<Self>, after: u64) -> Locating<A> {
-        (self.locating)(Arc::clone(self), after)
-    }
-
     /// Returns the reason why the last search has found no location.
     pub(crate) fn failure(&self) -> Option<ExitReason> {
         self.location.borrow().failure.clone()
@@ -231,49 +217,6 @@ impl<A: Actor> RedirectTarget<A> {
 
     pub(super) fn is_absent(&self) -> bool {
         self.location.borrow().is_absent
-    }
-
-    /// Waits for a location that is found from now on, or for a failure.
-    pub(crate) async fn look_again(self: &Arc<Self>) -> Located<A> {
-        let known = self.location.borrow().version;
-        self.next(known, false).await
-    }
-
-    /// Waits for a location with a higher version than `after`, or for a failure.
-    fn next(
-        self: &Arc<Self>,
-        after: u64,
-        is_call: bool,
-    ) -> impl Future<Output = Located<A>> + Send + use<A> {
-        let mut locations = self.location.subscribe();
-        let cell = Arc::clone(self);
-        let first = locations.borrow().version;
-        async move {
-            loop {
-                let located = locations.borrow_and_update().clone();
-                let least = cell.least_epoch();
-                let is_found = || located.early.is_none() && located.is_next(after, least);
-                let raw = if is_call {
-                    located.for_call(after, least).cloned()
-                } else {
-                    located.raw.clone().filter(|_| is_found())
-                };
-                if raw.is_some() {
-                    return Located { raw, ..located };
-                }
-                if located.failure.is_some() && located.version > first {
-                    return located;
-                }
-                if let Some(locate) = &cell.locate {
-                    locate(Redirector(Arc::clone(&cell)));
-                }
-                if locations.changed().await.is_err() {
-                    // Unreachable: `cell` keeps the sending half alive.
-                    drop(cell);
-                    return std::future::pending().await;
-                }
-            }
-        }
     }
 }
 
@@ -303,11 +246,11 @@ impl<A: Actor> RedirectTarget<A> {
 /// # Ok(())
 /// # }
 /// ```
-pub struct Redirector<A: Actor>(Arc<RedirectTarget<A>>);
+pub struct Redirector<A: Actor>(Arc<RedirectTarget<A>>, Option<Instant>);
 
 impl<A: Actor> Redirector<A> {
     pub(crate) fn new(cell: Arc<RedirectTarget<A>>) -> Self {
-        Self(cell)
+        Self(cell, None)
     }
 
     /// Sends calls and casts to `to` from now on.
@@ -336,6 +279,7 @@ impl<A: Actor> Redirector<A> {
                 awake: None,
                 failure: None,
                 is_absent: false,
+                refusals: located.refusals,
                 version: located.version + 1,
                 epoch,
             };
@@ -442,7 +386,7 @@ impl<A: Actor> Redirector<A> {
 
 impl<A: Actor> Clone for Redirector<A> {
     fn clone(&self) -> Self {
-        Self(Arc::clone(&self.0))
+        Self(Arc::clone(&self.0), self.1)
     }
 }
 

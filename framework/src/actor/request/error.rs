@@ -117,6 +117,11 @@ pub enum CallError {
     ///
     /// A pipelined method also gets this for a call that was not sent because its own saves failed.
     NotSaved(SaveError),
+    /// The node of a singleton, a keyed actor or a child has more calls than it can answer in time,
+    /// and has refused this one. Not handled. Try again after a pause, or pass the refusal on.
+    ///
+    /// A call that such an actor makes is never refused.
+    Busy,
 }
 
 impl CallError {
@@ -133,7 +138,8 @@ impl CallError {
             | Self::KeyReused
             | Self::KeyTooLong
             | Self::TooManyKeys
-            | Self::NoStore => false,
+            | Self::NoStore
+            | Self::Busy => false,
             Self::Timeout
             | Self::Deadlock { .. }
             | Self::Exited(_)
@@ -185,6 +191,7 @@ impl CallError {
             | Self::TooManyKeys
             | Self::NoStore => "request_key",
             Self::NotSaved(_) => "not_saved",
+            Self::Busy => "busy",
         }
     }
 
@@ -265,6 +272,9 @@ impl fmt::Display for CallError {
             Self::NotSaved(error) => {
                 write!(f, "{error}; only a request with a key is safe to repeat")
             }
+            Self::Busy => f.write_str(
+                "the actor's node is overloaded, and has not handled the call; try again later",
+            ),
         }
     }
 }
@@ -412,6 +422,8 @@ pub enum Refusal {
     LeaseExpired,
     /// The receiver has heard of a later holder of the sender's lease.
     Superseded,
+    /// The node could not answer the call by its deadline.
+    Busy,
 }
 
 impl Refusal {
@@ -427,6 +439,7 @@ impl Refusal {
             Self::Malformed => "malformed",
             Self::LeaseExpired => "lease_expired",
             Self::Superseded => "superseded",
+            Self::Busy => "busy",
         }
     }
 }

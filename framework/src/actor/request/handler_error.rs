@@ -7,6 +7,10 @@ use std::fmt;
 use crate::actor::durable::ReadError;
 use crate::storage::SaveError;
 
+/// The pause that a refused client is asked to make.
+#[cfg(feature = "axum")]
+const RETRY_AFTER_SECONDS: u16 = 1;
+
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
 ///
 /// `?` makes one of each error. So a method that both saves and calls needs no error type of its
@@ -23,9 +27,11 @@ use crate::storage::SaveError;
 /// | [`CallError::KeyReused`] | 422 |
 /// | [`CallError::TooManyKeys`] | 429 |
 /// | [`ReadError::Unreadable`] | 500 |
+/// | [`CallError::Busy`] | 503, with `Retry-After: 1` |
 /// | any other | 503 |
 ///
 /// [`CallError::AlreadyHandled`]: crate::CallError::AlreadyHandled
+/// [`CallError::Busy`]: crate::CallError::Busy
 /// [`CallError::KeyReused`]: crate::CallError::KeyReused
 /// [`CallError::KeyTooLong`]: crate::CallError::KeyTooLong
 /// [`CallError::TooLong`]: crate::CallError::TooLong
@@ -84,7 +90,13 @@ impl axum_core::response::IntoResponse for HandlerError {
     fn into_response(self) -> axum_core::response::Response {
         let status = http::StatusCode::from_u16(self.status);
         let status = status.unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR);
-        (status, self.text).into_response()
+        // The text tells the error, because a further field would change the shape of this reply.
+        let is_busy = self.text == super::CallError::Busy.to_string();
+        let mut response = (status, self.text).into_response();
+        if is_busy {
+            (response.headers_mut()).insert(http::header::RETRY_AFTER, RETRY_AFTER_SECONDS.into());
+        }
+        response
     }
 }
 
@@ -127,5 +139,14 @@ mod tests {
         ];
         let statuses = errors.map(|error| error.into_response().status().as_u16());
         assert_eq!(statuses, [429, 413, 503, 500]);
+    }
+
+    #[test]
+    fn only_a_refused_call_asks_its_client_to_retry() {
+        let answer = |error: CallError| HandlerError::from(error).into_response();
+        let [busy, timeout] = [CallError::Busy, CallError::Timeout].map(answer);
+        assert_eq!(busy.status(), 503);
+        assert_eq!(busy.headers()["retry-after"], "1");
+        assert!(!timeout.headers().contains_key("retry-after"));
     }
 }

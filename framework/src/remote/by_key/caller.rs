@@ -10,12 +10,12 @@ use super::{ID, KeyAnswer, KeyReply, KeyRequest};
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::To;
-use crate::actor::refs::redirect::{EarlyRedirector, EarlyTarget};
+use crate::actor::refs::redirect::{EarlyRedirector, EarlyTarget, Waiter};
 use crate::actor::request::node_link::{
     Encode, MessageHead, NodeLink, RemoteActor, ReplySender, RequestId, SendError, SentCall,
     WaitForRoom,
 };
-use crate::actor::request::{CallError, Failure, Interface};
+use crate::actor::request::{CallError, Failure, Interface, Refusal};
 use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id;
@@ -50,31 +50,34 @@ impl EarlyRedirector {
     /// Asks the redirected ref `owner` for the actor of a key, and sends calls ahead meanwhile.
     ///
     /// Returns `None` if the owner must be asked by a message of its own: it is not on a node that
-    /// `is_far`, or that node has an earlier release.
+    /// `is_far`, or that node has an earlier release. The answer is `None` if that node could not
+    /// start the actor within `timeout`, because it is overloaded.
     pub async fn open_key<O: Actor>(
         &self,
         system: &System,
         owner: &ActorRef<O>,
-        key: &str,
+        (key, timeout): (&str, Duration),
         is_far: impl Fn(&NodeId) -> bool,
-    ) -> Option<(KeyAnswer, EarlyCalls)> {
+    ) -> Option<(Option<KeyAnswer>, EarlyCalls)> {
         let To::Redirected(owner) = &ActorRef::raw(owner).to else {
             return None;
         };
         let mut outdated = 0;
         loop {
-            let located = Arc::clone(owner).next_for_call(outdated).await;
+            let located = Arc::clone(owner)
+                .next_for_call(outdated, Waiter::Begun)
+                .await;
             let remote = match located.raw?.to {
                 To::Remote(remote) if is_far(remote.link.node()) => remote,
                 _ => return None,
             };
             let asked = tokio::select! {
                 biased;
-                asked = self.ask(system, &remote, located.epoch, key) => asked,
+                asked = self.ask(system, &remote, located.epoch, (key, timeout)) => asked,
                 () = owner.moved_on() => Err(Unanswered::OwnerLost),
             };
             match asked {
-                Ok((KeyAnswer::Ended, _)) | Err(Unanswered::OwnerLost) => {
+                Ok((Some(KeyAnswer::Ended), _)) | Err(Unanswered::OwnerLost) => {
                     outdated = located.version;
                 }
                 asked => return asked.ok(),
@@ -87,8 +90,8 @@ impl EarlyRedirector {
         system: &System,
         owner: &RemoteActor,
         epoch: u64,
-        key: &str,
-    ) -> Result<(KeyAnswer, EarlyCalls), Unanswered> {
+        (key, timeout): (&str, Duration),
+    ) -> Result<(Option<KeyAnswer>, EarlyCalls), Unanswered> {
         if !owner.link.is_up() {
             return Err(Unanswered::OwnerLost);
         }
@@ -109,7 +112,7 @@ impl EarlyRedirector {
             id: ID,
             shape: KeyRequest::SHAPE,
             token: FencingToken::NONE,
-            deadline: None,
+            deadline: Some(timeout),
             trace: None,
         };
         let request = KeyRequest {
@@ -143,6 +146,7 @@ impl EarlyRedirector {
                 decode_reply::<KeyReply>(&body).map_err(|_| Unanswered::Refused)?
             }
             Ok(Err(Failure::Lost(CallError::NodeDown))) | Err(_) => return Err(lost()),
+            Ok(Err(Failure::Refused(Refusal::Busy))) => return Ok((None, early)),
             Ok(Err(_)) => return Err(Unanswered::Refused),
         };
         if let KeyAnswer::Running(address, _) = &answer
@@ -151,7 +155,7 @@ impl EarlyRedirector {
             early.target.send_replace(found);
         }
         early.idle = idle;
-        Ok((answer, early))
+        Ok((Some(answer), early))
     }
 }
 

@@ -48,20 +48,27 @@ pub enum KeyAnswer {
 /// The answer, and the idle time of a running actor.
 type KeyReply = (KeyAnswer, Option<Duration>);
 
-pub(super) type Opening = Pin<Box<dyn Future<Output = KeyAnswer> + Send>>;
+/// The wait for the answer of an owner. `None` if its node is overloaded.
+pub(super) type Opening = Pin<Box<dyn Future<Output = Option<KeyAnswer>> + Send>>;
 
-/// Asks the owner with this number for a key. `None` if there is no such owner.
-pub(super) type KeyOpener = Box<dyn Fn(&System, u64, String) -> Option<Opening> + Send + Sync>;
+/// Asks the owner with this number for a key, within the caller's time. `None` if there is no such
+/// owner.
+pub(super) type KeyOpener =
+    Box<dyn Fn(&System, u64, String, Option<Duration>) -> Option<Opening> + Send + Sync>;
 
 impl System {
     /// Lets other nodes ask the actors of the type `O` for their keys. Only the first call counts.
     #[doc(hidden)]
-    pub fn open_keys_by<O: Actor>(&self, open: fn(ActorRef<O>, String) -> Opening) {
+    pub fn open_keys_by<O: Actor>(
+        &self,
+        open: fn(ActorRef<O>, String, Option<Duration>) -> Opening,
+    ) {
         self.nodes().key_opener.get_or_init(|| {
-            Box::new(move |system, owner, key| {
+            Box::new(move |system, owner, key, timeout| {
                 Some(open(
                     ActorAddress::own(system, owner).into_ref(system)?,
                     key,
+                    timeout,
                 ))
             })
         });

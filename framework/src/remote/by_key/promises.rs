@@ -6,8 +6,9 @@ use std::time::Instant;
 
 use super::super::frame::RequestHead;
 use super::{KeyAnswer, KeyReply, KeyRequest, Opening};
-use crate::actor::request::Refusal;
+use crate::actor::durable::once::DURABLE_ID;
 use crate::actor::request::node_link::{Answer, RequestId};
+use crate::actor::request::{Failure, Refusal};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::lease::fencing::FencingToken;
@@ -56,7 +57,7 @@ impl Promises {
             self.open.len() < PROMISES_MAX && self.waiting_bytes + bytes <= WAITING_BYTES_MAX;
         let opener = system.nodes().key_opener.get().filter(|_| has_room);
         let opening = opener
-            .and_then(|open| open(system, owner, key))
+            .and_then(|open| open(system, owner, key, head.timeout))
             .ok_or(Refusal::Gone)?;
         self.waiting_bytes += bytes;
         self.open.insert(
@@ -83,12 +84,12 @@ impl Promises {
             return Err(Refusal::Gone);
         }
         let Some(promise) = self.open.get_mut(&head.target) else {
-            return self
-                .settled
-                .get(&head.target)
-                .ok_or(Refusal::Gone)?
-                .clone()
-                .map(Some);
+            let is_new_call = head.epoch == 0 && head.id != DURABLE_ID;
+            return match self.settled.get(&head.target).ok_or(Refusal::Gone)? {
+                // Its sender asks for the actor again, in a way that is not refused.
+                Err(Refusal::Busy) if !is_new_call => Err(Refusal::Gone),
+                settled => settled.clone().map(Some),
+            };
         };
         promise.is_full |= self.waiting_bytes + cost(body) > WAITING_BYTES_MAX;
         if promise.is_full {
@@ -110,27 +111,30 @@ impl Promises {
         now: Instant,
         (system, peer): (&System, &dyn Answer),
         promised: u64,
-        answer: KeyAnswer,
+        answer: Option<KeyAnswer>,
     ) -> Vec<(RequestHead, Body)> {
         let Some(promise) = self.open.remove(&promised) else {
             return Vec::new();
         };
         self.waiting_bytes -= promise.bytes;
         let found = match &answer {
-            KeyAnswer::Running(address, _) => address.number_on(system.node()).ok_or(Refusal::Gone),
-            KeyAnswer::Failed(why) => Err(Refusal::Exited(ExitReason::error(why))),
-            KeyAnswer::Later | KeyAnswer::Ended => Err(Refusal::Gone),
+            Some(KeyAnswer::Running(at, _)) => at.number_on(system.node()).ok_or(Refusal::Gone),
+            Some(KeyAnswer::Failed(why)) => Err(Refusal::Exited(ExitReason::error(why))),
+            Some(KeyAnswer::Later | KeyAnswer::Ended) => Err(Refusal::Gone),
+            None => Err(Refusal::Busy),
         };
         let idle = found
             .as_ref()
             .ok()
             .and_then(|it| system.nodes().exported(*it)?.idle_time());
-        let reply: KeyReply = (answer, idle);
-        peer.reply(
-            RequestId(promise.request.request),
-            FencingToken::NONE,
-            &mut |buf| encode(&reply, buf),
-        );
+        let request = RequestId(promise.request.request);
+        match answer {
+            Some(answer) => {
+                let reply: KeyReply = (answer, idle);
+                peer.reply(request, FencingToken::NONE, &mut |buf| encode(&reply, buf));
+            }
+            None => peer.fail(request, Failure::Refused(Refusal::Busy)),
+        }
         if !promise.is_full {
             self.remember(promised, found);
         }

@@ -42,7 +42,7 @@ pub(super) enum FoundRoom {
     /// Room in the mailbox of an actor that has a backlog.
     Mailbox(Arc<dyn Endpoint>, Reservation),
     /// The answer about the actor for which this number was promised.
-    Key(u64, KeyAnswer),
+    Key(u64, Option<KeyAnswer>),
 }
 
 /// The requests that one session has read.

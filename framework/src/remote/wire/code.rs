@@ -22,7 +22,8 @@ pub mod refusal {
     pub const SCHEMA_MISMATCH: u32 = 2;
     /// The arguments are not a valid archive.
     pub const MALFORMED: u32 = 3;
-    /// The actor's mailbox is full, and too many messages wait for room in it.
+    /// The actor's mailbox is full, and too many messages wait for room in it. With the value 1,
+    /// the node is overloaded instead.
     pub const FULL: u32 = 4;
     /// The actor has ended for good, or the target was never given out.
     pub const GONE: u32 = 5;

@@ -13,6 +13,9 @@ use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::exit::ExitReason;
 use crate::storage::SaveError;
 
+/// The value of [`refusal::FULL`] for an overloaded node. Earlier releases ignore the value.
+const BUSY: u64 = 1;
+
 /// Returns the refusal of a call, or of a cast when `request` is 0.
 pub(crate) fn refused(request: u64, target: u64, id: u64, failure: &Failure) -> Refused {
     let (code, value, detail) = match failure {
@@ -42,6 +45,7 @@ pub(crate) fn failure(refused: &Refused) -> Failure {
         refusal::UNKNOWN_MESSAGE => not_handled(Refusal::UnknownMessage),
         refusal::SCHEMA_MISMATCH => not_handled(Refusal::SchemaMismatch),
         refusal::MALFORMED => not_handled(Refusal::Malformed),
+        refusal::FULL if refused.value == BUSY => not_handled(Refusal::Busy),
         refusal::FULL => not_handled(Refusal::Full),
         refusal::GONE => not_handled(Refusal::Gone),
         refusal::DRAINED => not_handled(Refusal::Exited(exited())),
@@ -76,6 +80,7 @@ pub(crate) fn describe(refused: &Refused) -> String {
             Refusal::Gone => "the actor is gone".to_owned(),
             Refusal::Exited(reason) => format!("the actor ended first: it {reason}"),
             Refusal::Expired => "its deadline passed".to_owned(),
+            Refusal::Busy => "the node is overloaded".to_owned(),
             Refusal::Full => "the actor's mailbox is full".to_owned(),
             Refusal::UnknownMessage => {
                 "the actor has no such message: its node runs another version".to_owned()
@@ -143,6 +148,7 @@ fn refusal_code(refusal: &Refusal) -> (u32, u64, String) {
         Refusal::SchemaMismatch => refusal::SCHEMA_MISMATCH,
         Refusal::Malformed => refusal::MALFORMED,
         Refusal::Full => refusal::FULL,
+        Refusal::Busy => return (refusal::FULL, BUSY, String::new()),
         Refusal::Gone => refusal::GONE,
         Refusal::Exited(reason) => return exit_code(refusal::DRAINED, reason),
         Refusal::LeaseExpired => refusal::LEASE_EXPIRED,
@@ -192,6 +198,7 @@ mod tests {
             Failure::Refused(Refusal::SchemaMismatch),
             Failure::Refused(Refusal::Malformed),
             Failure::Refused(Refusal::Full),
+            Failure::Refused(Refusal::Busy),
             Failure::Refused(Refusal::Gone),
             Failure::Refused(Refusal::LeaseExpired),
             Failure::Refused(Refusal::Expired),

@@ -35,7 +35,7 @@ use crate::config::Config;
 use crate::controller::{
     CONTROLLER_INPUTS_MAX, ControllerDriver, ControllerInput, ControllerParts,
 };
-use crate::hosting::StartNotes;
+use crate::hosting::{NodeProblems, StartNotes};
 use crate::id::{ConfigVersion, MemberName, ProcessId};
 use crate::lease::{ClockRole, Drift, RegionSet};
 use crate::os::clock::HostClock;
@@ -367,10 +367,12 @@ impl NodeRuntime {
                 .spawn(erased(warming.run(sender.clone(), view.clone())));
         }
         let sessions = Arc::clone(&self.app_sessions);
-        let (app, starts) = (self.app.clone(), Arc::clone(&self.starts));
+        let problems = NodeProblems::new(self.app.clone(), self.clock.clone(), timing.term);
+        let starts = Arc::clone(&self.starts);
         let (stores, replica) = (Arc::downgrade(&self.stores), self.replica.clone());
         let (time, manager) = (self.clock.clone(), sender.clone());
-        let mut actors = HostedActors::new(app, sessions, time, starts, manager, stores, replica);
+        let mut actors =
+            HostedActors::new(problems, sessions, time, starts, manager, stores, replica);
         let is_known = |name: &String| name == "*" || singletons.iter().any(|it| it.name == name);
         let paused = config.paused().iter().cloned().partition(is_known);
         let own = NodeFacts {

@@ -7,9 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate::host::{EarlyCalls, EarlyRedirector, erased, is_in_actor, is_in_stopping_actor};
+use quorate::host::{
+    EarlyCalls, EarlyRedirector, Mutex, erased, is_in_actor, is_in_stopping_actor,
+};
 use quorate::{Actor, ActorRef, CallError, ExitReason, NodeId, Redirector, System};
 use tokio::runtime::Handle;
+use tokio::time::Instant;
 
 use crate::id::{MemberName, RegionName};
 use crate::sharding::shard::{KeyAddress, OPEN_TIMEOUT, Opened, Shard};
@@ -18,6 +21,8 @@ use super::key_redirector::KeyRedirector;
 
 /// The pause after a request to a shard that had no result.
 const OPEN_RETRY: Duration = Duration::from_millis(50);
+/// The least time for a request, so that even the most impatient calls teach their ref its actor.
+const OPEN_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
 const OTHER_TYPE: &str = "the key's actor has another type on its node";
 
@@ -36,8 +41,7 @@ pub(super) fn key_redirector<A: Actor>(
         system: system.clone(),
         runtime: runtime.clone(),
         is_running: AtomicBool::new(false),
-        is_for_actor: AtomicBool::new(false),
-        is_for_stopping: AtomicBool::new(false),
+        demand: Mutex::default(),
     });
     let (redirector, _) = ActorRef::located_by(move |it: Redirector<A>| lookup.begin(Box::new(it)));
     redirector.move_with(shard);
@@ -52,20 +56,39 @@ struct KeyLookup {
     system: System,
     runtime: Handle,
     is_running: AtomicBool,
-    /// Whether an actor has waited since the last answer. A shard that moves may wait for it.
-    is_for_actor: AtomicBool,
+    demand: Mutex<Demand>,
+}
+
+/// The messages that have waited since the last answer.
+#[derive(Clone, Copy, Default)]
+struct Demand {
+    /// Whether an actor has sent one. A shard that moves may wait for that actor.
+    is_for_actor: bool,
     /// Whether such an actor was told to end.
-    is_for_stopping: AtomicBool,
+    is_for_stopping: bool,
+    /// Whether one must not be refused: a cast, a durable message, or work that has begun.
+    insists: bool,
+    /// The latest deadline of the other ones, by which an overloaded holder judges the start.
+    deadline: Option<Instant>,
+}
+
+impl Demand {
+    fn timeout(self) -> Duration {
+        let deadline = self.deadline.filter(|_| !self.insists);
+        let left = deadline.map_or(OPEN_TIMEOUT, |it| it - Instant::now());
+        left.clamp(OPEN_TIMEOUT_MIN, OPEN_TIMEOUT)
+    }
 }
 
 impl KeyLookup {
     fn begin(self: &Arc<Self>, redirector: Box<dyn KeyRedirector>) {
-        // The waiting call runs this function, so the current actor is the caller.
-        if is_in_actor() {
-            self.is_for_actor.store(true, Ordering::SeqCst);
-        }
-        if is_in_stopping_actor() {
-            self.is_for_stopping.store(true, Ordering::SeqCst);
+        {
+            // The waiting call runs this function, so the current actor is the caller.
+            let (mut demand, deadline) = (self.demand.lock(), redirector.new_call_deadline());
+            demand.is_for_actor |= is_in_actor();
+            demand.is_for_stopping |= is_in_stopping_actor();
+            demand.insists |= deadline.is_none();
+            demand.deadline = demand.deadline.max(deadline);
         }
         if !self.is_running.swap(true, Ordering::SeqCst) {
             self.runtime.spawn(erased(Arc::clone(self).run(redirector)));
@@ -75,12 +98,14 @@ impl KeyLookup {
     async fn run(self: Arc<Self>, redirector: Box<dyn KeyRedirector>) {
         loop {
             let (opened, early_calls) = self.open(redirector.early()).await;
+            if matches!(opened, Err(CallError::Busy)) {
+                drop(early_calls);
+                self.end();
+                return redirector.refuse_new_calls();
+            }
             let is_absent = opened.as_ref().is_ok_and(Opened::is_not_found);
             if let Some(found) = self.found(opened) {
-                self.is_for_actor.store(false, Ordering::SeqCst);
-                self.is_for_stopping.store(false, Ordering::SeqCst);
-                // Before the calls go on: one that is refused there begins the next lookup.
-                self.is_running.store(false, Ordering::SeqCst);
+                self.end();
                 return match found.map(|it| redirector.set_address(it, &self.system)) {
                     Ok(true) => {}
                     Ok(false) => redirector.fail(ExitReason::error(OTHER_TYPE), false),
@@ -95,6 +120,12 @@ impl KeyLookup {
                 return;
             }
         }
+    }
+
+    /// Ends the lookup before its messages go on, because one of them may begin the next lookup.
+    fn end(&self) {
+        *self.demand.lock() = Demand::default();
+        self.is_running.store(false, Ordering::SeqCst);
     }
 
     /// Reads the answer of the shard. `None` when it should be asked again.
@@ -123,19 +154,25 @@ impl KeyLookup {
     ) -> (Result<Opened, CallError>, Option<EarlyCalls>) {
         let (shard, key) = (&self.shard, || self.key.clone());
         let is_far = |holder: &NodeId| region_of(holder) != region_of(self.system.node());
-        let ahead = redirector.open_key(&self.system, shard, &self.key, is_far);
+        let timeout = self.demand.lock().timeout();
+        let ahead = redirector.open_key(&self.system, shard, (&self.key, timeout), is_far);
         // Longer than the holder's own limit, whose answer says what became of the early calls.
         let (opened, early_calls) = match tokio::time::timeout(2 * OPEN_TIMEOUT, ahead).await {
-            Ok(Some((answer, early_calls))) => (Ok(answer.into()), Some(early_calls)),
-            Ok(None) => (shard.open(key()).timeout(OPEN_TIMEOUT).await, None),
+            Ok(Some((answer, early_calls))) => {
+                let opened = answer.map(Opened::from).ok_or(CallError::Busy);
+                (opened, Some(early_calls))
+            }
+            Ok(None) => (shard.open(key()).timeout(timeout).await, None),
             Err(_) => (Err(CallError::Timeout), None),
         };
-        if !matches!(opened, Ok(Opened::Moving)) || !self.is_for_actor.load(Ordering::SeqCst) {
-            return (opened, early_calls);
+        let demand = *self.demand.lock();
+        match opened {
+            Ok(Opened::Moving) if demand.is_for_actor => drop(early_calls),
+            Err(CallError::Busy) if demand.insists => drop(early_calls),
+            _ => return (opened, early_calls),
         }
-        drop(early_calls);
         // A holder of an older release does not know this message, and is asked again later.
-        let again = shard.open_for_actor(key(), self.is_for_stopping.load(Ordering::SeqCst));
+        let again = shard.open_for_actor(key(), demand.is_for_stopping);
         (
             Ok(again.timeout(OPEN_TIMEOUT).await.unwrap_or(Opened::Moving)),
             None,

@@ -6,6 +6,7 @@ use std::any::Any;
 use futures_util::future::BoxFuture;
 use quorate::host::EarlyRedirector;
 use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
+use tokio::time::Instant;
 
 use crate::sharding::shard::KeyAddress;
 
@@ -15,6 +16,8 @@ pub(super) trait KeyRedirector: Any + Send + Sync {
     fn is_located(&self) -> bool;
     fn is_shared(&self) -> bool;
     fn fail(&self, reason: ExitReason, is_absent: bool);
+    fn new_call_deadline(&self) -> Option<Instant>;
+    fn refuse_new_calls(&self);
     fn early(&self) -> EarlyRedirector;
     /// Sends calls to this address. Returns false if its actor has another type.
     fn set_address(&self, address: KeyAddress, system: &System) -> bool;
@@ -41,6 +44,14 @@ impl<A: Actor> KeyRedirector for Redirector<A> {
         } else {
             Self::fail(self, reason);
         }
+    }
+
+    fn new_call_deadline(&self) -> Option<Instant> {
+        Self::new_call_deadline(self)
+    }
+
+    fn refuse_new_calls(&self) {
+        Self::refuse_new_calls(self);
     }
 
     fn early(&self) -> EarlyRedirector {

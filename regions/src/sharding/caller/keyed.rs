@@ -7,7 +7,7 @@ use std::time::Instant;
 
 #[cfg(doc)]
 use quorate::CallError;
-use quorate::host::{CastLimits, Mutex};
+use quorate::host::{CastLimits, Mutex, RetryBudget};
 use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
@@ -45,6 +45,7 @@ pub(crate) struct KeyedName {
     known: Vec<Mutex<KnownKeys>>,
     /// Not set for the children of a supervisor, which no message starts.
     cast_limits: OnceLock<Arc<CastLimits>>,
+    retries: Arc<RetryBudget>,
 }
 
 impl<A: Actor> KeyedActors<A> {
@@ -174,6 +175,7 @@ impl KeyedName {
             runtime: Handle::current(),
             known,
             cast_limits: OnceLock::new(),
+            retries: Arc::default(),
         });
         keyed.names.follow_marks(&keyed);
         keyed
@@ -199,6 +201,7 @@ impl KeyedName {
         let redirector =
             key_redirector(self.name, key, self.shard(key), &self.system, &self.runtime);
         self.names.of(key).give_to(&redirector.actor());
+        redirector.share_retries(&self.retries);
         if let Some(limits) = self.cast_limits.get() {
             redirector.hold_casts(limits);
         }

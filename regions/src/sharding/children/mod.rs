@@ -42,7 +42,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use quorate::ExitReason;
-use quorate::host::{LAST_WRITE_FAILED, MarkQuery, Mutex, SharedLog, erased};
+use quorate::host::{LAST_WRITE_FAILED, MarkQuery, Mutex, SharedLog, StoreSlot, erased};
 use quorate::prelude::*;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
@@ -169,7 +169,7 @@ impl ShardChildren {
             let spec = spec.map(|spec| spec.watched(Arc::clone(&watch) as _));
             // An operator's action has the turn while it changes the record of a stopped child.
             let turn = self.actors.turns.lock(&id).await;
-            let started = spec.map(|spec| self.actors.start(&id, spec));
+            let started = spec.map(|spec| self.actors.start(&id, spec, None));
             drop(turn);
             if starter.is_some() {
                 let opened = match &started {
@@ -390,7 +390,7 @@ impl ShardChildren {
 }
 
 impl HeldShard for ShardChildren {
-    fn open(self: Arc<Self>, key: String) -> Task<Opened> {
+    fn open(self: Arc<Self>, key: String, _: Option<StoreSlot>) -> Task<Opened> {
         Box::pin(async move { Self::open(&self, &key).await })
     }
 

@@ -13,7 +13,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate::host::{
-    DurableAttempt, Mutex, Released, SharedLog, StoredTypes, read_mark, release_mark,
+    DurableAttempt, Mutex, Released, SharedLog, StoreSlot, StoredTypes, read_mark, release_mark,
 };
 use quorate::{ActorId, Restart, StartError, StoredState, System};
 
@@ -179,7 +179,10 @@ impl KeyedShard {
             self.data().store.problems.note_asleep(&key, Some(&state));
             return false;
         }
-        let Ok(Ok(running)) = self.spec(&key).map(|spec| self.actors.start(&key, spec)) else {
+        let Ok(Ok(running)) = self
+            .spec(&key)
+            .map(|spec| self.actors.start(&key, spec, None))
+        else {
             return false;
         };
         let id = running.actor.id();
@@ -258,23 +261,28 @@ impl KeyedShard {
 }
 
 impl HeldShard for KeyedShard {
-    fn open(self: Arc<Self>, key: String) -> Task<Opened> {
+    fn open(self: Arc<Self>, key: String, slot: Option<StoreSlot>) -> Task<Opened> {
         Box::pin(async move {
             let turn = self.actors.turns.lock(&key).await;
             self.woken.lock().remove(&key);
             let running: Result<_, StartError> = match self.actors.find(&key).await {
                 Some(running) => {
+                    drop(slot);
                     running.actor.set_evicted(false);
                     Ok(running)
                 }
                 None => match self.spec(&key) {
-                    Ok(spec) => self.actors.start(&key, spec),
+                    Ok(spec) => self.actors.start(&key, spec, slot),
                     Err(why) => return Opened::Failed(why),
                 },
             };
             drop(turn);
             self.actors.opened(running).await
         })
+    }
+
+    fn would_start(&self, key: &str) -> bool {
+        !self.actors.has(key)
     }
 
     fn forget(self: Arc<Self>, key: String) -> Task<Result<(), Refused>> {
@@ -304,7 +312,7 @@ impl HeldShard for KeyedShard {
             match action {
                 KeyAction::Restart => {
                     drop(turn);
-                    match self.open(key).await {
+                    match self.open(key, None).await {
                         Opened::Running(_) => Ok(()),
                         Opened::Failed(why) => Err(Refused::NotStarted(why)),
                         Opened::Moving => Err(Refused::Moving),

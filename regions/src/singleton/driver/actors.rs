@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use quorate::Lease;
 use quorate::host::erased;
 use quorate::remote::ActorAddress;
-use quorate::{Lease, System};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -77,7 +77,7 @@ impl HostedActors {
     ///
     /// Outside of a tokio runtime. That runtime later runs the actors.
     pub(crate) fn new(
-        system: System,
+        problems: NodeProblems,
         sessions: Arc<Sessions>,
         clock: ClusterTime,
         starts: Arc<StartNotes>,
@@ -88,7 +88,7 @@ impl HostedActors {
         Self {
             singletons: BTreeMap::new(),
             user: Handle::current(),
-            problems: NodeProblems::new(system, clock.clone()),
+            problems,
             sessions,
             clock,
             starts,
@@ -157,6 +157,8 @@ impl HostedActors {
                 cell.set_end(readings, until.since(now));
                 // The full name has the scope: singletons of two scopes may share a short name.
                 let lease = Lease::new(&resource.to_string(), epoch.0, Arc::clone(&cell) as _);
+                let queue = self.problems.admission(&resource);
+                let lease = lease.with_admission(Some(Arc::clone(&queue)));
                 hosted.lease = Some((lease.clone(), Arc::clone(&cell)));
                 let clock = self.clock.of(&resource);
                 let problems = self.problems.begin_lease(&resource, host.is_shard());
@@ -182,8 +184,15 @@ impl HostedActors {
                 self.user.spawn(erased(async move {
                     if pause.await {
                         let send = reporter.clone().into_store_sender();
-                        let store =
-                            LeaseStore::new(cell, clock, starts, problems, rows, form, send);
+                        let store = LeaseStore::new(
+                            cell,
+                            clock,
+                            starts,
+                            (problems, queue),
+                            rows,
+                            form,
+                            send,
+                        );
                         return run_actor(host, lease, store, replica, reporter).await;
                     }
                     let reason = "the actor was stopped before its start".to_owned();

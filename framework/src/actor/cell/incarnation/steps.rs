@@ -3,6 +3,7 @@
 //! Each step lets the loop go on, or says why it is left. The steps that every message takes are
 //! inlined into the loop.
 
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use tracing::Span;
@@ -47,6 +48,21 @@ impl<A: Actor> Runner<'_, A> {
             }
             Some(_) => Err(Leave::Wait),
         }
+    }
+
+    /// Returns how many of the messages that are `left` in this turn may be taken. `None` while
+    /// they wait for their [admission](crate::admission).
+    #[inline(never)]
+    pub(super) fn check_admission(&self, cx: &ActorContext<A>, left: u32) -> Option<u32> {
+        let finishes = left == 0 || cx.has_asked() || self.end_signal().is_some();
+        let Some(admission) = self.header.admission().filter(|_| !finishes) else {
+            return Some(left);
+        };
+        let (load, cell) = (self.cell.load(), || Arc::clone(&self.cell.arc()) as _);
+        if admission.may_take(load, cx.sampler.begun(), &cell) {
+            return Some(left.min(load.messages_a_turn));
+        }
+        None
     }
 
     /// Takes the steps 3 and 4. Returns whether the actor stops, and waits for its open work.

@@ -11,8 +11,10 @@ use super::{Attempt, ID};
 use crate::actor::Actor;
 use crate::actor::durable::pipeline;
 use crate::actor::refs::raw_ref::{RawRef, To};
+use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::node_link::{ReceivedReply, archived};
-use crate::actor::request::{CallError, Failure, LONGEST, Method, Request};
+use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request};
+use crate::admission::RetryBudget;
 use crate::header::ref_name::RefName;
 use crate::message::form::Form;
 use crate::metrics;
@@ -31,13 +33,16 @@ const LOSS_PAUSE_MIN: Duration = Duration::from_secs(2);
 /// A start may fail because its store is away for a moment. More failures mean a mistake.
 const FAILED_STARTS_MAX: u32 = 3;
 
+const BUSY: Failure = Failure::Refused(Refusal::Busy);
+
 impl<'a, M: Method> Request<'a, M> {
     /// Makes a call that has its effect once, however often it is made with this key.
     ///
     /// The call repeats itself until its [deadline](Self::timeout) when the actor's node is lost,
     /// the actor moves, or a save is in doubt. The program may repeat it too, on any node. After
     /// a second lost node the call pauses for 2 s, and four times as long after each further one,
-    /// because its method may be what takes the nodes down.
+    /// because its method may be what takes the nodes down. After [`CallError::Busy`], few calls
+    /// try again, so that their retries do not add to the overload.
     ///
     /// - The actor saves the key in the same write as its state, and only then replies. It needs a
     ///   [store](crate::ChildSpec::store); the actors of a cluster have one.
@@ -190,6 +195,10 @@ async fn repeat<A: Actor>(
     timeout: Duration,
 ) -> Result<ReceivedReply, CallError> {
     let (began, earlier) = (Instant::now(), attempt.age);
+    let retries = match &to.to {
+        To::Redirected(target) => Some(target.retries()),
+        To::Local(_) | To::Remote(_) => None,
+    };
     let (deadline, mut to) = (began + timeout, to.clone());
     if let Some(flushing) = pipeline::flush() {
         let flushed = timeout_at(deadline, flushing).await;
@@ -202,7 +211,7 @@ async fn repeat<A: Actor>(
     let (mut failed_starts, mut lost_nodes) = (0, 0);
     loop {
         let follows = matches!(to.to, To::Redirected(_));
-        let located = timeout_at(deadline, locate(&to, outdated)).await;
+        let located = timeout_at(deadline, locate(&to, outdated, Waiter::of_call(deadline))).await;
         let failure = match located.map_err(|_| CallError::Timeout)? {
             Ok((at, version)) => {
                 attempt.age = earlier.saturating_add(began.elapsed());
@@ -211,7 +220,10 @@ async fn repeat<A: Actor>(
                 });
                 let sent = timeout_at(deadline, sending).await;
                 let failure = match sent.map_err(|_| CallError::Timeout)? {
-                    Ok(reply) => return Ok(reply),
+                    Ok(reply) => {
+                        retries.inspect(|it| it.note_answer());
+                        return Ok(reply);
+                    }
                     Err(failure) => failure,
                 };
                 if failure.may_redirect() {
@@ -225,11 +237,11 @@ async fn repeat<A: Actor>(
                 failure
             }
             Err(failure) => {
-                failed_starts += 1;
+                failed_starts += u32::from(failure != BUSY);
                 failure
             }
         };
-        let mut wait = pause;
+        let mut wait = if failure == BUSY { PAUSE_MAX } else { pause };
         if matches!(failure, Failure::Lost(CallError::NodeDown)) {
             lost_nodes += 1;
             if lost_nodes > 1 {
@@ -239,7 +251,9 @@ async fn repeat<A: Actor>(
         }
         let goes_on = is_transient(&failure, matches!(to.to, To::Redirected(_)))
             && failed_starts < FAILED_STARTS_MAX
-            && Instant::now() + wait < deadline;
+            && Instant::now() + wait < deadline
+            // A call that may have been handled must learn its result, so it needs no budget.
+            && (failure != BUSY || doubt.is_some() || retries.is_some_and(RetryBudget::take));
         let is_refused = matches!(failure, Failure::Refused(_));
         let error = failure.into_error(A::NAME, method);
         if !is_refused && error.may_have_been_handled() {

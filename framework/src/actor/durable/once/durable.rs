@@ -8,6 +8,7 @@ use super::sending::{is_transient, locate, send, unless_moved};
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::{RawRef, To};
+use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::exit::ExitReason;
 use crate::lease::Lease;
@@ -54,7 +55,7 @@ async fn follow<A: Actor>(
 ) -> Result<(), BatchFailure> {
     let mut outdated = 0;
     loop {
-        let located = locate(to, outdated).await;
+        let located = locate(to, outdated, Waiter::Begun).await;
         // After the search, or a deposed sender could find a later child that has no mark (D7).
         if lease.is_some_and(|it| !it.is_valid()) {
             return Err(BatchFault::Transient.because("the lease of its sender has expired"));

@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::{RawRef, To};
+use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::node_link::{
     Answer, Encode, MessageHead, ReceivedReply, ReplySender, RequestId, SendError, SentCall,
     archived,
@@ -41,7 +42,7 @@ pub(super) async fn unless_moved<A: Actor>(
 /// Returns whether a further attempt may succeed. `follows` says that the ref is redirected.
 pub(super) fn is_transient(failure: &Failure, follows: bool) -> bool {
     match failure {
-        Failure::Refused(Refusal::Full | Refusal::Exited(_))
+        Failure::Refused(Refusal::Full | Refusal::Busy | Refusal::Exited(_))
         | Failure::Lost(CallError::Overloaded | CallError::NotSaved(SaveError::InDoubt)) => true,
         Failure::Refused(Refusal::Gone | Refusal::LeaseExpired)
         | Failure::Lost(CallError::NodeDown | CallError::LeaseExpired) => {
@@ -60,13 +61,13 @@ pub(super) fn is_transient(failure: &Failure, follows: bool) -> bool {
 pub(super) async fn locate<A: Actor>(
     to: &RawRef<A>,
     outdated: u64,
+    waiter: Waiter,
 ) -> Result<(RawRef<A>, u64), Failure> {
     let To::Redirected(target) = &to.to else {
         return Ok((to.clone(), 0));
     };
-    let located = Arc::clone(target).next_for_call(outdated).await;
-    let failed = || Failure::Refused(located.failure.map_or(Refusal::Gone, Refusal::Exited));
-    Ok((located.raw.ok_or_else(failed)?, located.version))
+    let located = Arc::clone(target).next_for_call(outdated, waiter).await;
+    located.into_found().map_err(Failure::Refused)
 }
 
 /// Sends an attempt at once, so that attempts keep their order. Returns the wait for its reply.

@@ -14,7 +14,7 @@ use crate::actor::cell::envelope::Item;
 use crate::actor::cell::{ActorCell, NoRoom, ReserveRoom};
 use crate::actor::durable::pipeline::Flushing;
 use crate::actor::refs::raw_ref::{RawRef, To};
-use crate::actor::refs::redirect::Locating;
+use crate::actor::refs::redirect::{Locating, RedirectTarget};
 use crate::actor::request::node_link::{Encode, ReceivedReply, RemoteActor, SendError};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::current;
@@ -115,8 +115,8 @@ impl<'a, A: Actor> CallRoute<'a, A> {
 
     #[inline]
     pub(super) fn step(&mut self, cx: &mut Context<'_>) -> Need<A> {
-        match &mut self.state {
-            RouteState::Local(bounced) => {
+        match self.state {
+            RouteState::Local(ref mut bounced) => {
                 // Pending when the budget is spent: the task is woken after others have had their
                 // turn.
                 let Poll::Ready(budget) = coop::poll_proceed(cx) else {
@@ -136,17 +136,19 @@ impl<'a, A: Actor> CallRoute<'a, A> {
                 Need::PollReply(budget)
             }
             RouteState::Ready => self.send(),
-            RouteState::Flushing(flushing) => match flushing.as_mut().poll(cx) {
+            RouteState::Flushing(ref mut flushing) => match flushing.as_mut().poll(cx) {
                 Poll::Pending => Need::Wait,
                 Poll::Ready(Ok(())) => self.next(RouteState::Ready),
                 Poll::Ready(Err(error)) => Need::error(CallError::NotSaved(error)),
             },
-            RouteState::Room(room) => match Pin::new(room).poll(cx) {
+            RouteState::Room(ref mut room) => match Pin::new(room).poll(cx) {
                 Poll::Pending => Need::Wait,
                 Poll::Ready(permit) => self.next(RouteState::Granted(permit)),
             },
+            // The wait for room may have taken the time that the call was admitted for.
+            RouteState::Granted(_) if !self.is_admitted() => Need::error(CallError::Busy),
             RouteState::Granted(_) => Need::envelope(),
-            RouteState::Remote(call) => {
+            RouteState::Remote(ref mut call) => {
                 let Poll::Ready(reply) = Pin::new(&mut call.reply).poll(cx) else {
                     return Need::Wait;
                 };
@@ -158,9 +160,9 @@ impl<'a, A: Actor> CallRoute<'a, A> {
                     Err(_) => Need::error(CallError::NodeDown),
                 }
             }
-            RouteState::Locating(next) => match next.as_mut().poll(cx) {
+            RouteState::Locating(ref mut next) => match next.as_mut().poll(cx) {
                 Poll::Pending => Need::Wait,
-                Poll::Ready(Err(reason)) => Need::error(CallError::Exited(reason)),
+                Poll::Ready(Err(error)) => Need::error(error),
                 Poll::Ready(Ok(location)) => {
                     (self.target, self.version) = location;
                     self.next(RouteState::Ready)
@@ -181,7 +183,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
         };
         if let (To::Redirected(target), None) = (&self.to.to, &self.target) {
             let Some((at, version)) = target.ready_for_call(self.version) else {
-                return self.next(RouteState::Locating(target.locating(self.version)));
+                return self.locate(target);
             };
             (self.target, self.version) = (Some(at), version);
         }
@@ -189,6 +191,9 @@ impl<'a, A: Actor> CallRoute<'a, A> {
         match &target.to {
             To::Local(cell) if current::is(cell.header.id) => Need::error(CallError::SelfCall),
             To::Local(cell) if !target.may_reach(cell) => self.wait_or_refuse(NoRoom::Gone),
+            To::Local(cell) if !cell.admits(token, self.wait.deadline) => {
+                Need::error(CallError::Busy)
+            }
             To::Local(cell) => match cell.room() {
                 Ok(()) => Need::envelope(),
                 Err(no_room) => self.wait_or_refuse(no_room),
@@ -261,9 +266,21 @@ impl<'a, A: Actor> CallRoute<'a, A> {
     pub(super) fn refused(&mut self, failure: Failure) -> Need<A> {
         if let (To::Redirected(target), true) = (&self.to.to, failure.may_redirect()) {
             (self.target, self.version) = (None, failure.outdated_version(self.version));
-            return self.next(RouteState::Locating(target.locating(self.version)));
+            return self.locate(target);
         }
         Need::Fail(failure)
+    }
+
+    fn locate(&mut self, target: &Arc<RedirectTarget<A>>) -> Need<A> {
+        let locating = target.locating(self.version, self.wait.deadline);
+        self.next(RouteState::Locating(locating))
+    }
+
+    fn is_admitted(&self) -> bool {
+        match (&self.location().to, current::token_for_effect()) {
+            (To::Local(cell), Ok(token)) => cell.admits(token, self.wait.deadline),
+            _ => true,
+        }
     }
 
     /// Returns false after the deadline. Before it, adds this call to the wait-for graph, when an
