@@ -3,9 +3,10 @@
 use std::time::UNIX_EPOCH;
 
 use quorate::host::world::elapsed;
-use quorate::testing::random_below;
+use quorate::testing::{compute, random_below};
 use quorate_regions::ClusterSupervisor;
 use quorate_regions::prelude::*;
+use tokio::time::sleep;
 
 use crate::history::{Summary, summary};
 use crate::observer::{self, Instance};
@@ -15,6 +16,8 @@ pub(crate) static KEYS: Name<Journal> = Name::new("keys");
 pub(crate) static CHILDREN: Name<ClusterSupervisor<Journal, String>> = Name::new("children");
 pub(crate) static MEMBERS: GroupName<Member> = GroupName::new("members");
 
+/// The time for which `work` keeps its actor.
+pub(crate) const WORK: Duration = Duration::from_millis(50);
 /// The time at which each simulation begins: 1 January 2030.
 const WORLD_BEGINS: Duration = Duration::from_hours(525_960);
 
@@ -95,6 +98,12 @@ impl Journal {
 
     pub fn ids(&self) -> Vec<u32> {
         self.ids.clone()
+    }
+
+    pub async fn work(&mut self) {
+        self.act();
+        compute(WORK / 10);
+        sleep(WORK).await;
     }
 
     /// Acts without a caller, also on a node that is cut off.

@@ -9,6 +9,7 @@
 //! - `handlers`: the same for methods that fail in each possible way.
 //! - `disks`: damaged and failing disks, and the repair of a node.
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
+//! - `overload`: more calls than a node can answer.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
@@ -28,6 +29,7 @@ mod journal;
 mod live;
 mod moves;
 mod observer;
+mod overload;
 mod planted;
 mod settling;
 mod sweeps;

@@ -72,6 +72,24 @@ fn promises_hold_under_faults_and_planned_moves() {
     });
 }
 
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn promises_hold_while_an_actor_is_flooded() {
+    Simulation::new().seeds(2).run(async || {
+        let sizes = one_of(&[&[3][..], &[1, 1, 1], &[2, 1, 1]]);
+        let program = one_of(&[Program::Singleton, Program::Keys, Program::Children]);
+        let cluster = start(sizes, program).await?;
+        let workload = Workload::new(&cluster, program);
+        let events = async {
+            let faults = cluster.disturb(some_faults());
+            drop(timeout(Duration::from_mins(1), workload.flood()).await);
+            Ok(faults.end().await?)
+        };
+        workload.during(events).await?;
+        workload.check().await
+    });
+}
+
 /// An operator hands the singleton off and drains nodes, during a minute of random faults.
 async fn random_moves(cluster: &TestCluster, regions: usize) -> Outcome {
     let (faults, nodes) = (

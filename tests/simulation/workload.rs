@@ -9,10 +9,11 @@ use quorate::testing::{note, random_below};
 use quorate_regions::ClusterBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::history::{self, Answer, Call, Summary, summary};
-use crate::journal::{CHILDREN, GLOBAL, Journal, KEYS, MEMBERS, Member};
+use crate::journal::{CHILDREN, GLOBAL, Journal, KEYS, MEMBERS, Member, WORK};
 use crate::{Outcome, observer, one_of};
 
 /// The names that a run registers besides its singleton. Each has 64 shards for each place, so a
@@ -99,6 +100,17 @@ impl<'a> Workload<'a> {
             Ok(())
         };
         tokio::try_join!(events, async { Ok(join_all((0..5).map(caller)).await) }).map(drop)
+    }
+
+    /// Sends the busiest actor three times the work that it can do, for ever.
+    pub(crate) async fn flood(&self) -> Outcome {
+        let mut calls = JoinSet::new();
+        loop {
+            let actor = self.actor(self.cluster.any_node().await, self.hot_target());
+            calls.spawn(async move { drop(actor.work().await) });
+            while calls.try_join_next().is_some() {}
+            sleep(WORK / 3).await;
+        }
     }
 
     /// Saves so many keys that no later call will save again. There is no fault meanwhile.
