@@ -17,5 +17,5 @@ mod retry_budget;
 mod store_window;
 
 pub(crate) use self::actor::{ActorAdmission, MailboxLoad};
-pub use self::queue::{AdmissionQueue, StoreSlot};
+pub use self::queue::{AdmissionQueue, SlotKind, StoreSlot};
 pub use self::retry_budget::RetryBudget;

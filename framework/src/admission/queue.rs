@@ -45,7 +45,8 @@ struct State {
     released: u32,
     is_listed: bool,
     backlog: Backlog,
-    window: StoreWindow,
+    /// The window of each [`SlotKind`]. In a common one, fast loads would hide late saves.
+    windows: [StoreWindow; 2],
 }
 
 enum Waiter {
@@ -60,12 +61,21 @@ pub(super) enum Priority {
     New,
 }
 
-/// The place of one load or save in the window of its name, until this is dropped.
+/// A kind of request to a store.
+#[derive(Clone, Copy, Debug)]
+pub enum SlotKind {
+    /// The load of a record.
+    Load,
+    /// The save of a record.
+    Save,
+}
+
+/// The place of one load or save in a window of its name, until this is dropped.
 pub struct StoreSlot {
     queue: Arc<AdmissionQueue>,
     since: Instant,
-    /// Set after a success: whether the request was a save.
-    answered: Option<bool>,
+    request: SlotKind,
+    has_succeeded: bool,
 }
 
 impl AdmissionQueue {
@@ -79,7 +89,7 @@ impl AdmissionQueue {
                 released: 0,
                 is_listed: false,
                 backlog: Backlog::default(),
-                window: StoreWindow::new(store_timeout),
+                windows: [store_timeout; 2].map(StoreWindow::new),
             }),
             must_wait: AtomicBool::new(false),
             may_refuse: AtomicBool::new(false),
@@ -95,7 +105,7 @@ impl AdmissionQueue {
             return None;
         }
         if !self.must_wait.load(Ordering::Relaxed) {
-            return Some(self.store_slot());
+            return Some(self.store_slot(SlotKind::Load));
         }
         let (start, slot) = oneshot::channel();
         self.change(|state| {
@@ -111,12 +121,13 @@ impl AdmissionQueue {
     }
 
     /// Counts a load or a save that begins now.
-    pub fn store_slot(self: &Arc<Self>) -> StoreSlot {
-        self.change(|state| state.window.begin());
+    pub fn store_slot(self: &Arc<Self>, request: SlotKind) -> StoreSlot {
+        self.change(|state| state.windows[request as usize].begin());
         StoreSlot {
             queue: Arc::clone(self),
             since: Instant::now(),
-            answered: None,
+            request,
+            has_succeeded: false,
         }
     }
 
@@ -136,7 +147,8 @@ impl AdmissionQueue {
         let is_admitted = self.change(|state| {
             // The actors take turns, so a long mailbox delays the others by one turn in a round.
             let ahead = state.turns.min((turns + 1) * state.waiting);
-            state.backlog.admit(now, ahead, left)
+            let in_store = state.windows.iter().map(StoreWindow::wait).sum();
+            (state.backlog).admit(now, ahead, left.saturating_sub(in_store))
         });
         is_admitted || self.refuse()
     }
@@ -182,7 +194,8 @@ impl AdmissionQueue {
     fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.state.lock();
         let result = change(&mut state);
-        let (is_empty, is_full) = (state.waiting == 0, state.window.is_full());
+        let is_empty = state.waiting == 0;
+        let is_full = state.windows.iter().any(StoreWindow::is_full);
         if is_empty {
             state.backlog.note_empty();
         }
@@ -221,7 +234,7 @@ impl DeferredQueue for AdmissionQueue {
         match self.change(State::pop)? {
             (priority, Waiter::Actor(actor)) => actor.release(priority),
             (_, Waiter::Start(start)) => {
-                drop(start.send(self.store_slot()));
+                drop(start.send(self.store_slot(SlotKind::Load)));
                 None
             }
         }
@@ -233,24 +246,20 @@ impl DeferredQueue for AdmissionQueue {
 }
 
 impl StoreSlot {
-    /// Notes that the store has answered a load.
-    pub fn loaded(mut self) {
-        self.answered = Some(false);
-    }
-
-    /// Notes that the store has confirmed a save.
-    pub fn saved(mut self) {
-        self.answered = Some(true);
+    /// Ends a request that has succeeded.
+    pub fn succeed(mut self) {
+        self.has_succeeded = true;
     }
 }
 
 impl Drop for StoreSlot {
     fn drop(&mut self) {
         self.queue.change(|state| {
-            if let Some(is_save) = self.answered {
-                state.window.note_answer(self.since.elapsed(), is_save);
+            let window = &mut state.windows[self.request as usize];
+            if self.has_succeeded {
+                window.note_answer(self.since.elapsed());
             }
-            state.window.end();
+            window.end();
         });
     }
 }

@@ -1,4 +1,4 @@
-//! [`StoreWindow`]: the number of loads and saves of one name that may be under way. Pure.
+//! [`StoreWindow`]: the number of loads, or of saves, of one name that may be under way. Pure.
 //!
 //! A save that waits for too long in a store's queue ends in doubt, whereas a call that has not
 //! begun can still be refused. So the window keeps the store's queue short. As in TCP Vegas, it
@@ -12,15 +12,19 @@ const SIZE_MIN: usize = 64;
 const SIZE_MAX: usize = 16_384;
 /// An answer is late after this part of the time at which the store gives a request up.
 const LATE_DIVISOR: u32 = 8;
+/// The same for a window below its first size. A slow disk needs large batches most, so such a
+/// window shrinks only to keep saves from ending in doubt.
+const LATE_DIVISOR_SMALL: u32 = 3;
 
 #[derive(Debug)]
 pub(super) struct StoreWindow {
     under_way: usize,
     /// Twice the size, which changes by halves.
     halves: usize,
-    late_after: Duration,
-    /// The time of the fastest save. It is the distance of the store, and no load.
-    shortest_save: Option<Duration>,
+    timeout: Duration,
+    /// The time of the fastest answer. It is the distance of the store, and no load.
+    shortest: Duration,
+    last: Duration,
 }
 
 impl StoreWindow {
@@ -29,13 +33,22 @@ impl StoreWindow {
         Self {
             under_way: 0,
             halves: 2 * SIZE_FIRST,
-            late_after: timeout / LATE_DIVISOR,
-            shortest_save: None,
+            timeout,
+            shortest: Duration::MAX,
+            last: Duration::ZERO,
         }
     }
 
     pub(super) fn is_full(&self) -> bool {
         self.under_way >= self.halves / 2
+    }
+
+    /// Returns how long a request waits in the store's queue at present.
+    pub(super) fn wait(&self) -> Duration {
+        match self.under_way {
+            0 => Duration::ZERO,
+            _ => self.last.saturating_sub(self.shortest),
+        }
     }
 
     /// Counts a request, also in a full window: work that has begun never waits here.
@@ -49,15 +62,17 @@ impl StoreWindow {
 
     /// Notes the time of a request that has succeeded. A failure says nothing of a store's pace.
     ///
-    /// In one round trip, timely answers double a window that is in use, and late ones halve it.
-    pub(super) fn note_answer(&mut self, took: Duration, is_save: bool) {
-        if is_save {
-            self.shortest_save = Some(self.shortest_save.map_or(took, |it| it.min(took)));
-        }
-        if took > (self.late_after).max(2 * self.shortest_save.unwrap_or_default()) {
+    /// In one round trip, timely answers double a large window in use, and late ones halve it.
+    pub(super) fn note_answer(&mut self, took: Duration) {
+        (self.shortest, self.last) = (self.shortest.min(took), took);
+        let (divisor, growth) = match self.halves / 2 {
+            ..SIZE_FIRST => (LATE_DIVISOR_SMALL, 1),
+            _ => (LATE_DIVISOR, 2),
+        };
+        if took > (self.timeout / divisor).max(2 * self.shortest) {
             self.halves = (self.halves - 1).max(2 * SIZE_MIN);
         } else if 4 * self.under_way >= self.halves {
-            self.halves = (self.halves + 2).min(2 * SIZE_MAX);
+            self.halves = (self.halves + growth).min(2 * SIZE_MAX);
         }
     }
 }
@@ -83,7 +98,7 @@ mod tests {
                 on_the_wire.extend(queued.pop_front().map(|began| (began, now + distance)));
             }
             while let Some((began, _)) = on_the_wire.pop_front_if(|it| it.1 <= now) {
-                window.note_answer(Duration::from_millis(now - began), true);
+                window.note_answer(Duration::from_millis(now - began));
                 window.end();
                 if now >= 40_000 {
                     (saves, longest) = (saves + 1, longest.max(now - began));
@@ -95,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_store_stays_busy_and_answers_long_before_its_timeout() {
-        for (rate, distance) in [(300, 1), (5_000, 1), (5_000, 150), (5_000, 600)] {
+        for (rate, distance) in [(100, 1), (1_000, 1), (5_000, 1), (5_000, 150), (5_000, 600)] {
             let (saves, longest) = flood(rate, distance);
             assert!(saves >= 19 * rate, "{rate}/s, {distance} ms: {saves}");
             assert!(longest <= 2_600, "{rate}/s, {distance} ms: {longest} ms");

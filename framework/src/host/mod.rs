@@ -68,7 +68,7 @@ pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
 
 // Admission.
 pub use self::work::{admission_queue, deadline_of, refuse_as_busy};
-pub use crate::admission::{AdmissionQueue, RetryBudget, StoreSlot};
+pub use crate::admission::{AdmissionQueue, RetryBudget, SlotKind, StoreSlot};
 
 // The rows of a store.
 pub use crate::storage::{

@@ -21,7 +21,7 @@ pub(super) struct HostState {
     pub(super) is_off: bool,
     pub(super) frozen_until: Duration,
     process: Option<Rc<Stepper>>,
-    /// The time that the disk adds to each of its writes.
+    /// The time that the disk adds to each access.
     pub(super) disk_delay: Duration,
     clock_ppm: i32,
     /// The time at which the clock got its rate, and how long the clock had run by then.
@@ -90,7 +90,7 @@ impl SimulatedHost {
         self.change(|it| it.frozen_until = it.frozen_until.max(elapsed().saturating_add(time)));
     }
 
-    /// Lets each write to the machine's disk take so much longer.
+    /// Lets each access to the machine's disk take so much longer.
     pub fn set_disk_delay(self, delay: Duration) {
         self.change(|it| it.disk_delay = delay);
     }

@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{AdmissionQueue, Mutex, RestoreHold, RowStore, StoreSlot};
+use quorate::host::{AdmissionQueue, Mutex, RestoreHold, RowStore, SlotKind, StoreSlot};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 
@@ -123,12 +123,12 @@ impl Shared {
         let facts = self.loaded.lock().last.replace(state.as_ref());
         let record = record_of(state, self.loaded.lock().arguments.clone());
         let mut due = DueTimes::of(&record);
-        let slot = self.queue.store_slot();
+        let slot = self.queue.store_slot(SlotKind::Save);
         due.expires_at = self
             .records
             .save_in_order(&self.key, record, self.lifetime, facts, ordered)
             .await?;
-        slot.saved();
+        slot.succeed();
         self.due.send_replace(Some(due));
         Ok(())
     }
@@ -140,7 +140,7 @@ impl StateStore for KeyStore {
         Box::pin(async move {
             let is_running = own.loaded.lock().running.is_some();
             let slot = own.loaded.lock().first_slot.take();
-            let slot = slot.unwrap_or_else(|| own.queue.store_slot());
+            let slot = slot.unwrap_or_else(|| own.queue.store_slot(SlotKind::Load));
             let found = if is_running {
                 own.records.load(&own.key).await?
             } else {
@@ -148,7 +148,7 @@ impl StateStore for KeyStore {
                 own.loaded.lock().running = Some(running);
                 found
             };
-            slot.loaded();
+            slot.succeed();
             let record = found.record.unwrap_or_default();
             own.due.send_replace(Some(DueTimes::of(&record)));
             let state = record.state.map(stored);

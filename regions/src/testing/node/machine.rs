@@ -58,7 +58,7 @@ impl TestNode {
         self.note(format_args!("freezes for {time:.1?}"));
     }
 
-    /// Lets each write to the node's disk take so much longer, until this is called again.
+    /// Lets each access to the node's disk take so much longer, until this is called again.
     pub fn set_disk_delay(&self, delay: Duration) {
         self.machine().host.set_disk_delay(delay);
         self.note(format_args!("has a disk that is {delay:.1?} slower"));
