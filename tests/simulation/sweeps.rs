@@ -233,10 +233,12 @@ pub(crate) async fn start(
     note(format_args!(
         "starts regions of {sizes:?} nodes with {program:?}"
     ));
+    let actors_max = one_of(&[6, 1_000]);
     let configure = |config: ConfigBuilder| {
         let config = config
             .set("timings.clock_drift_ppm", drift)
-            .set("timings.lease_max", "3s");
+            .set("timings.lease_max", "3s")
+            .set("node.actors_max", actors_max);
         if program != Program::PlacedKeys {
             return config;
         }

@@ -132,6 +132,12 @@ impl ActorAdmission {
         false
     }
 
+    /// Returns the number of messages that the incarnation had got by its last turn.
+    pub(crate) fn messages(&self) -> u64 {
+        let (waiting, begun) = self.state.lock().last_turn;
+        begun + u64::from(waiting)
+    }
+
     /// Notes a call whose deadline has passed in the mailbox.
     pub(crate) fn note_expiry(&self) {
         let mut state = self.state.lock();

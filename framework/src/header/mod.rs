@@ -8,6 +8,7 @@
 //! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
 //! label, header_ref    its name in reports; references to a header
 //! busy, open_work      its part in holds and in admission; the work that its stop waits for
+//! eviction             the request that it should end before its idle time is over
 //! address, ref_name    its number and its name for other nodes
 //! ```
 //!
@@ -21,6 +22,7 @@ mod address;
 mod busy;
 pub(crate) mod current;
 pub(crate) mod deadlock;
+pub(crate) mod eviction;
 pub(crate) mod exit;
 mod header_ref;
 pub(crate) mod label;
@@ -36,7 +38,7 @@ pub(crate) mod policy;
 pub(crate) mod ref_name;
 pub(crate) mod signals;
 
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use tokio::sync::Notify;
@@ -97,7 +99,8 @@ struct Record {
 struct Rare {
     watchers: Mutex<Vec<Watcher>>,
     links: Links,
-    /// Notified at each change of the life, once somebody [observes](Life::observe) it.
+    /// Notified at each change of the life, once somebody [observes](Life::observe) it, and at
+    /// each change of `eviction`.
     life_changed: Notify,
     /// The calls that the current handler waits for.
     waits: WaitEdges,
@@ -105,6 +108,8 @@ struct Rare {
     number: OnceLock<u64>,
     named: OnceLock<Named>,
     work: open_work::WorkCounts,
+    /// An [`Eviction`](eviction::Eviction).
+    eviction: AtomicU8,
 }
 
 /// A lease, and the highest epoch that its system has heard of for each singleton.

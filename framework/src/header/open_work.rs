@@ -45,8 +45,6 @@ pub(super) struct WorkCounts {
     /// the counts. All is sequentially consistent, so the loop never waits for work that is over.
     by_kind: [AtomicU32; 3],
     stop: Mutex<Option<Box<Stop>>>,
-    /// See [`Header::set_evicted`]. It guards no other memory.
-    is_evicted: AtomicBool,
 }
 
 /// The last request of the supervisor to shut down.
@@ -138,16 +136,6 @@ impl Header {
         self.rare
             .get()
             .is_some_and(|it| it.work.by_kind[kind as usize].load(Ordering::SeqCst) > 0)
-    }
-
-    /// Sets whether the actor ends as idle as soon as it has neither a message nor open work.
-    pub(crate) fn set_evicted(&self, is_evicted: bool) {
-        (self.rare().work.is_evicted).store(is_evicted, Ordering::Relaxed);
-    }
-
-    #[inline]
-    pub(crate) fn is_evicted(&self) -> bool {
-        (self.rare.get()).is_some_and(|it| it.work.is_evicted.load(Ordering::Relaxed))
     }
 
     /// Notes that the `shutdown` time begins now, unless it runs already.

@@ -40,7 +40,7 @@
 //! ```text
 //! Actor, Storable      the methods that other nodes may call; the schema of a stored value
 //! ActorAddress, Peer   the name in an address; the ref for an address
-//! ChildSpec, Spec      the store, name, policy, lifetime, view and watch of a placed actor
+//! ChildSpec, Spec      the store, name, policy, lifetime, eviction, view and watch of an actor
 //! Lease, Validity      the end of a lease, its holds and its admission, and the work that waits
 //! Redirector           held casts, early and refused calls, absent actors, refs that move along
 //! SchemaCheck          the stored types of a program
@@ -55,7 +55,10 @@
 mod work;
 
 // Actors that run, and the refs to them.
-pub use self::work::{is_busy, is_in_actor, is_in_stopping_actor, open_work_deadline, set_evicted};
+pub use self::work::{
+    evict, is_busy, is_in_actor, is_in_stopping_actor, messages_of_idle, open_work_deadline,
+    set_evicted,
+};
 pub use crate::actor::durable::{StateView, read_state};
 pub use crate::actor::refs::held_casts::CastLimits;
 pub use crate::actor::refs::redirect::EarlyRedirector;

@@ -12,7 +12,10 @@ use crate::actor::request::Refusal;
 use crate::actor::request::reply::{Port, ReplyPort};
 use crate::actor::system::System;
 use crate::admission::AdmissionQueue;
+use crate::header::Header;
+use crate::header::eviction::Eviction;
 use crate::lease::Lease;
+use crate::runtime::erased::BoxFuture;
 use crate::storage::{Courier, SaveError, StateStore, StoredState, empty_outbox};
 
 /// Returns whether the caller is a handler, a hook or a task of an actor.
@@ -39,11 +42,42 @@ pub fn open_work_deadline<A: Actor>(actor: &ActorRef<A>) -> Option<Instant> {
 /// Sets whether a local actor with `stop_after_idle` ends as soon as it has nothing to do.
 pub fn set_evicted<A: Actor>(actor: &ActorRef<A>, is_evicted: bool) {
     if let To::Local(cell) = &ActorRef::raw(actor).to {
-        cell.header.set_evicted(is_evicted);
+        (cell.header).set_eviction(match is_evicted {
+            true => Eviction::WhenIdle,
+            false => Eviction::Never,
+        });
         if is_evicted {
             cell.notify();
         }
     }
+}
+
+/// Returns the number of messages that a local actor with an admission has got. `None` while it is
+/// not idle.
+pub fn messages_of_idle<A: Actor>(actor: &ActorRef<A>) -> Option<u64> {
+    match &ActorRef::raw(actor).to {
+        To::Local(cell) if cell.mailbox().is_idle() => Some(cell.header.admission()?.messages()),
+        _ => None,
+    }
+}
+
+/// Ends a local actor with `stop_after_idle` if it has nothing to do now. Returns whether it has
+/// ended within `timeout`. If not, it goes on running, or is still in its `#[stopped]` hook.
+pub fn evict<A: Actor>(actor: &ActorRef<A>, timeout: Duration) -> BoxFuture<'_, bool> {
+    let To::Local(cell) = &ActorRef::raw(actor).to else {
+        return Box::pin(std::future::ready(false));
+    };
+    cell.header.set_eviction(Eviction::Now);
+    cell.notify();
+    evicted(&cell.header, timeout)
+}
+
+fn evicted(header: &Header, timeout: Duration) -> BoxFuture<'_, bool> {
+    Box::pin(async move {
+        let has_ended = tokio::time::timeout(timeout, header.evicted()).await;
+        header.decline_eviction();
+        has_ended == Ok(true)
+    })
 }
 
 /// Creates the admission for the actors of one name. Their store gives a request up after

@@ -75,6 +75,7 @@ impl PartialEq for Config {
             && self.later().allows_restore == other.later().allows_restore
             && self.paused() == other.paused()
             && self.retired() == other.retired()
+            && self.actors_max() == other.actors_max()
     }
 }
 

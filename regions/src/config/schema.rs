@@ -23,9 +23,9 @@ use super::raw::Value;
 use super::read::{Field, Section};
 use super::stores::PlaceRegions;
 use super::values::{
-    boolean, dns_name, dns_patterns, duration, epoch, failback, goal, group, host_port, host_ports,
-    integer, listener, name, name_patterns, names, node_names, overrun, path, places, scope,
-    socket_addrs, store, voters, word,
+    boolean, count, dns_name, dns_patterns, duration, epoch, failback, goal, group, host_port,
+    host_ports, integer, listener, name, name_patterns, names, node_names, overrun, path, places,
+    scope, socket_addrs, store, voters, word,
 };
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 use crate::id::{ClusterName, Epoch, NodeName, RaftGroupId, RegionName, SingletonScope};
@@ -83,7 +83,8 @@ section! {
     ///
     /// The key `paused` has no field. It lists the names whose data the node holds for a restore
     /// without running their actors, or `"*"` for all names. Nor has `retired`, which lists the
-    /// names that may have stored data although no node registers them.
+    /// names that may have stored data although no node registers them. Nor has `actors_max`, the
+    /// most keyed actors that the node runs. Without that key, its memory decides.
     pub struct NodeConfig from NodeKeys in "[node]" {
         /// A name that is unique in the region. The default is this machine's host name up to its
         /// first dot, a hyphen, and the port of `listen`, as in `web3-7400`. A node that keeps its
@@ -105,6 +106,7 @@ section! {
     } also {
         paused: Vec<String> = { name_patterns, optional, example ["*"] },
         retired: Vec<String> = { name_patterns, optional, example ["baskets"] },
+        actors_max: Option<u32> = { count in 1..=1_000_000_000, optional, example 100000 },
     }
 }
 

@@ -48,6 +48,8 @@ pub(super) struct LaterSettings {
     pub(super) paused: Vec<String>,
     /// `retired` of `[node]`.
     pub(super) retired: Vec<String>,
+    /// `actors_max` of `[node]`.
+    pub(super) actors_max: Option<u32>,
 }
 
 pub(super) static UNSET: LaterSettings = LaterSettings {
@@ -62,6 +64,7 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
     allows_restore: true,
     paused: Vec::new(),
     retired: Vec::new(),
+    actors_max: None,
 };
 
 impl Config {
@@ -107,6 +110,11 @@ impl Config {
     #[cfg(feature = "admin")]
     pub(crate) fn allows_restore(&self) -> bool {
         self.later().allows_restore
+    }
+
+    /// Returns the key `actors_max`.
+    pub(crate) fn actors_max(&self) -> Option<usize> {
+        self.later().actors_max.map(|it| it as usize)
     }
 
     /// Returns the key `retired`.

@@ -36,6 +36,10 @@ pub(super) fn integer<T: TryFrom<i64>>(field: &Field, range: RangeInclusive<i64>
     valid.or_else(|| field.refuse(ProblemKind::OutOfRange { found, min, max }))
 }
 
+pub(super) fn count(field: &Field, range: RangeInclusive<i64>) -> Option<u32> {
+    integer(field, range)
+}
+
 pub(super) fn voters(field: &Field, range: RangeInclusive<i64>) -> Option<u8> {
     let voters: u8 = integer(field, range)?;
     if voters.is_multiple_of(2) {

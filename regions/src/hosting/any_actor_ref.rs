@@ -4,9 +4,12 @@
 //! and shards hold this trait, whose implementation only forwards.
 
 use std::any::Any;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use quorate::host::{DurableAttempt, Released, is_busy, open_work_deadline, set_evicted};
+use quorate::host::{
+    DurableAttempt, Released, evict, is_busy, messages_of_idle, open_work_deadline, set_evicted,
+};
 use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef, ExitReason, System};
 use tokio::time::Instant;
@@ -18,6 +21,8 @@ pub(crate) trait AnyActorRef: Any + Send + Sync {
     fn is_busy(&self) -> bool;
     fn open_work_deadline(&self) -> Option<Instant>;
     fn set_evicted(&self, is_evicted: bool);
+    fn messages_of_idle(&self) -> Option<u64>;
+    fn evict(&self, timeout: Duration) -> BoxFuture<'_, bool>;
     fn kill(&self);
     fn expire_lease(&self);
     fn release(&self, release: DurableAttempt) -> BoxFuture<'_, Released>;
@@ -49,6 +54,14 @@ impl<A: Actor> AnyActorRef for ActorRef<A> {
 
     fn set_evicted(&self, is_evicted: bool) {
         set_evicted(self, is_evicted);
+    }
+
+    fn messages_of_idle(&self) -> Option<u64> {
+        messages_of_idle(self)
+    }
+
+    fn evict(&self, timeout: Duration) -> BoxFuture<'_, bool> {
+        evict(self, timeout)
     }
 
     fn kill(&self) {

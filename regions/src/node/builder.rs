@@ -138,6 +138,7 @@ impl ClusterBuilder {
                 spec: Arc::new(move |key: &str| Box::new(spec(key).ref_name(names.of(key)))),
                 state_types: StoredTypes::of_state::<A>,
                 system: node.system.clone(),
+                running: Arc::clone(&node.running),
             };
             Some(Arc::new(keyed) as Arc<dyn ShardFactory>)
         };

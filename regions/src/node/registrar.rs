@@ -10,7 +10,7 @@ use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::{ResourceId, ResourceName};
 use crate::sharding::{
     HostedName, HostedShard, KeyedName, NamedRecords, NodeStores, OlderArguments, PlacedName,
-    Places, ShardFactory, intern,
+    Places, RunningActors, ShardFactory, intern,
 };
 use crate::singleton::RegisteredResource;
 
@@ -30,6 +30,7 @@ pub(super) struct Registrar<'a> {
     pub(super) system: System,
     pub(super) older: OlderArguments,
     pub(super) stores: Arc<NodeStores>,
+    pub(super) running: Arc<RunningActors>,
     /// The singletons and shards whose leases this node watches.
     pub(super) resources: Vec<RegisteredResource>,
     pub(super) records: Vec<NamedRecords>,
@@ -51,6 +52,7 @@ impl<'a> Registrar<'a> {
             system: node.app.clone(),
             older,
             stores,
+            running: RunningActors::new(config.actors_max()),
             resources: Vec::new(),
             records: Vec::new(),
             owners: BTreeMap::new(),

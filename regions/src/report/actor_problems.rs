@@ -28,6 +28,8 @@ pub(crate) enum ActorProblem {
     RestoreHold,
     /// The node refuses calls, because it could not answer them in time. The key is empty.
     Overloaded,
+    /// The node runs as many keyed actors as it may, and can evict none.
+    TooManyActors,
     /// No node's program reads the saved state, or the arguments of a child.
     UnknownState,
     /// Another node has sent a method with other types. The key is the method.
@@ -58,6 +60,7 @@ impl ActorProblem {
             Self::Blocked => "blocked",
             Self::RestoreHold => "restore_hold",
             Self::Overloaded => "overloaded",
+            Self::TooManyActors => "too_many_actors",
             Self::UnknownState => "unknown_state",
             Self::SchemaMismatch => "schema_mismatch",
             Self::UnknownMessage => "unknown_message",

@@ -16,6 +16,7 @@ const SILENCE: &str = "quorate_region_silence_total";
 const EXPIRED: &str = "quorate_leases_expired_total";
 const MOVES: &str = "quorate_moves_total";
 const REFUSED: &str = "quorate_calls_refused_total";
+const EVICTED: &str = "quorate_actors_evicted_total";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
 const ACTOR_PROBLEMS: &str = "quorate_actor_problems";
 
@@ -35,6 +36,7 @@ fn describe() {
         "Keys or methods of this name that have this kind of problem on this node."
     );
     describe_counter!(REFUSED, "Calls that this node has refused as overloaded.");
+    describe_counter!(EVICTED, "Idle keyed actors that were ended to make room.");
     describe_counter!(EXPIRED, "Leases that this node did not renew in time.");
     describe_counter!(
         MOVES,
@@ -48,6 +50,7 @@ pub(crate) fn register<'a>(
     resources: impl Iterator<Item = &'a ResourceId>,
 ) {
     describe();
+    counter!(EVICTED).increment(0);
     for region in regions {
         counter!(SILENCE, "region" => region.to_string()).increment(0);
     }
@@ -81,6 +84,10 @@ pub(crate) fn asked(region: &RegionName, answered_after: Option<Duration>) {
 /// Counts the calls to a name that admission has refused.
 pub(crate) fn refused(name: &str, calls: u64) {
     counter!(REFUSED, "name" => name.to_owned()).increment(calls);
+}
+
+pub(crate) fn evicted() {
+    counter!(EVICTED).increment(1);
 }
 
 /// Counts a lease that was not renewed in time.

@@ -87,6 +87,9 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ActorProblem::Overloaded => format!(
             "{name} is overloaded here, and has refused calls with Busy within the last minute; check the processor, the store and the slowest handlers, or send less"
         ),
+        ActorProblem::TooManyActors => format!(
+            "{actor} cannot start, because this node runs as many keyed actors as it may, and none can be evicted; raise node.actors_max, give the node more memory, or add nodes"
+        ),
         ActorProblem::UnknownState => format!(
             "{actor} cannot start, because no node's program reads the type of the saved data, which is kept; deploy a program with `#[saved(from = OldState)]`, or the one that saved it"
         ),

@@ -22,6 +22,7 @@ use tokio::sync::{Notify, watch};
 use self::stopping::StopState;
 pub(super) use self::stopping::interrupted;
 use super::admission::{Caller, Phase, Started};
+use super::eviction::Place;
 use super::key_spec::KeySpec;
 use super::key_store::{DueTimes, KeyStore};
 use super::lease::ShardLease;
@@ -59,6 +60,13 @@ struct Known {
     actors: HashMap<String, Running>,
     /// The keys whose courier runs, or waits for the turn.
     couriers: HashSet<String>,
+}
+
+/// The resources that a keyed actor was given for its start. A child needs none.
+#[derive(Default)]
+pub(super) struct StartPermit {
+    pub(super) slot: Option<StoreSlot>,
+    pub(super) place: Option<Place>,
 }
 
 /// An actor that starts, runs or ends.
@@ -185,7 +193,7 @@ impl ShardActors {
         self: &Arc<Self>,
         key: &str,
         spec: Box<dyn KeySpec>,
-        slot: Option<StoreSlot>,
+        StartPermit { slot, place }: StartPermit,
     ) -> Result<Running, StartError> {
         let (lease, validity) = self.lease.of_key(key);
         let records = Arc::clone(&self.data.records);
@@ -209,6 +217,7 @@ impl ShardActors {
         };
         let is_restarted = spec.policy().restart != Restart::Temporary;
         let stop = StopState::new(spec.policy().shutdown);
+        let may_be_evicted = spec.may_be_evicted();
         let (actor, starting) = spec.begin_spawn(&self.system, lease, Arc::clone(&store) as _)?;
         let (report, started) = watch::channel(None);
         let begun = Running {
@@ -219,6 +228,9 @@ impl ShardActors {
         };
         entry.insert(begun.clone());
         drop(known);
+        if let Some(place) = place.as_ref().filter(|_| may_be_evicted) {
+            place.allow_eviction(&begun.actor);
+        }
         let (actors, key, actor) = (Arc::clone(self), key.to_owned(), begun.actor.clone());
         tokio::spawn(erased(async move {
             let result = tokio::time::timeout(START_MAX, starting.finished()).await;
@@ -237,6 +249,7 @@ impl ShardActors {
             problems.note_start(&key, &result);
             report.send_replace(Some(result));
             let reason = actor.gone().await;
+            drop(place);
             if has_started && is_restarted {
                 problems.note_crash(&key, &reason);
             }

@@ -13,6 +13,7 @@ pub(crate) trait KeySpec: Send {
     fn policy(&self) -> &Policy;
     fn policy_mut(&mut self) -> &mut Policy;
     fn has_store(&self) -> bool;
+    fn may_be_evicted(&self) -> bool;
     fn lifetime(&self) -> Option<Duration>;
     fn state_view(&self) -> Option<StateView>;
     /// Begins to start the actor. It saves in `store`, unless the spec has a store of its own.
@@ -40,6 +41,10 @@ impl<A: Actor> KeySpec for ChildSpec<A> {
 
     fn has_store(&self) -> bool {
         Self::has_store(self)
+    }
+
+    fn may_be_evicted(&self) -> bool {
+        Self::may_be_evicted(self)
     }
 
     fn lifetime(&self) -> Option<Duration> {

@@ -7,6 +7,7 @@
 //! - `key_spec`: hides an actor's type from all of these, so that they are compiled only once.
 //! - `key_store`: takes the saves of one actor; `key_action` mends a key for an operator.
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
+//! - `eviction`: keeps the keyed actors of a node within their bound.
 //! - `readers`: keeps shards on nodes that can read them.
 //! - `shown_record`: a record as JSON, for an operator.
 //! - `caller`: refs and requests to the shards, from any node.
@@ -16,6 +17,7 @@ mod admission;
 #[cfg_attr(not(feature = "admin"), allow(dead_code, unused_imports))]
 mod caller;
 mod children;
+mod eviction;
 mod hosted_shard;
 mod key_action;
 mod key_spec;
@@ -38,6 +40,7 @@ pub(crate) use caller::{
     InvalidName, KeyedName, NamedRecords, PlacedName, Places, RefNames, failing, intern,
 };
 pub(crate) use children::{ChildrenFactory, OlderArguments};
+pub(crate) use eviction::RunningActors;
 pub(crate) use hosted_shard::HostedShard;
 #[cfg(feature = "admin")]
 pub(crate) use key_action::KeyAction;

@@ -4,8 +4,10 @@
 //! - `load`: calls that arrive at a fixed rate, whether or not earlier ones were answered.
 //! - `floods`: the excess is refused, and the rest is answered.
 //! - `spared`: the work that is never refused.
+//! - `crawls`: more keys are called than a node may run.
 
 mod counter;
+mod crawls;
 mod floods;
 mod load;
 mod spared;

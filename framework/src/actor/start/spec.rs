@@ -1,5 +1,7 @@
 //! Child specs: how an actor starts, at first and at every restart, and by which policy.
 
+mod keyed;
+
 use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
@@ -101,6 +103,7 @@ struct Custom {
     lease: Option<Lease>,
     ref_name: Option<RefName>,
     lifetime: Option<Duration>,
+    may_be_evicted: bool,
     view: Option<StateView>,
 }
 
@@ -204,17 +207,6 @@ impl<A: Actor> ChildSpec<A> {
         matches!(self.start, StartFn::Saved(_, Some(_)))
     }
 
-    /// Deletes the saved state of a keyed actor of `quorate-regions` so long after its last save.
-    /// Nothing is deleted while the actor runs or a reminder waits. The keys of
-    /// [requests](crate::Request::once) stay for their time, also if the state ends earlier.
-    ///
-    /// A cluster refuses this for singletons and supervised children. Outside of a cluster it has
-    /// no effect.
-    pub fn forget_after(mut self, lifetime: Duration) -> Self {
-        self.custom().lifetime = Some(lifetime);
-        self
-    }
-
     /// Sets how long the actor keeps the key of a call with [`once`](crate::Request::once). The
     /// default is 24 hours, and less than a minute counts as a minute. Saved keys keep their time.
     pub fn keep_idempotency_keys(mut self, time: Duration) -> Self {
@@ -224,12 +216,6 @@ impl<A: Actor> ChildSpec<A> {
                 .for_each(|it| it.receipts().keep_keys(time));
         });
         self
-    }
-
-    /// Returns the setting of [`forget_after`](Self::forget_after).
-    #[doc(hidden)]
-    pub fn lifetime(&self) -> Option<Duration> {
-        self.custom.as_ref()?.lifetime
     }
 
     /// Shows each saved state to SQL, when `quorate-regions` keeps it in a database. The result of
@@ -294,6 +280,7 @@ impl<A: Actor> ChildSpec<A> {
                 lease: None,
                 ref_name: None,
                 lifetime: None,
+                may_be_evicted: true,
                 view: None,
             })
         })

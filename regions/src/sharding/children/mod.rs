@@ -24,7 +24,7 @@ pub(crate) use self::arguments::OlderArguments;
 use self::arguments::{MakeChild, UNKNOWN_ARGUMENTS};
 pub(crate) use self::factory::ChildrenFactory;
 use self::list::{ListResult, Removal};
-use super::actors::{ShardActors, interrupted};
+use super::actors::{ShardActors, StartPermit, interrupted};
 use super::key_action::KeyAction;
 use super::key_spec::SupervisedSpec;
 use super::keyed::{caught, too_long};
@@ -169,7 +169,7 @@ impl ShardChildren {
             let spec = spec.map(|spec| spec.watched(Arc::clone(&watch) as _));
             // An operator's action has the turn while it changes the record of a stopped child.
             let turn = self.actors.turns.lock(&id).await;
-            let started = spec.map(|spec| self.actors.start(&id, spec, None));
+            let started = spec.map(|spec| self.actors.start(&id, spec, StartPermit::default()));
             drop(turn);
             if starter.is_some() {
                 let opened = match &started {

@@ -18,8 +18,9 @@ use quorate::host::{
 use quorate::{ActorId, Restart, StartError, StoredState, System};
 
 use self::agenda::{ActForKey, AgendaDriver};
-use super::actors::ShardActors;
+use super::actors::{Running, ShardActors, StartPermit};
 use super::admission::Caller;
+use super::eviction::RunningActors;
 use super::key_action::KeyAction;
 use super::key_spec::KeySpec;
 use super::key_store::DueTimes;
@@ -45,6 +46,7 @@ pub(crate) struct KeyedFactory {
     pub(crate) spec: MakeSpec,
     pub(crate) state_types: fn() -> StoredTypes,
     pub(crate) system: System,
+    pub(crate) running: Arc<RunningActors>,
 }
 
 impl ShardFactory for KeyedFactory {
@@ -90,6 +92,7 @@ impl ShardFactory for KeyedFactory {
                 Arc::clone(&data),
                 Some(asleep),
             ),
+            running: Arc::clone(&self.running),
             woken: Mutex::default(),
         });
         let (waking, expiring) = (Arc::clone(&shard), Arc::clone(&shard));
@@ -109,6 +112,8 @@ impl ShardFactory for KeyedFactory {
 struct KeyedShard {
     spec: MakeSpec,
     actors: Arc<ShardActors>,
+    /// The keyed actors of the whole node.
+    running: Arc<RunningActors>,
     /// The actors that a reminder has started, and whose address no caller has asked for.
     woken: Mutex<HashMap<String, ActorId>>,
 }
@@ -139,6 +144,26 @@ impl KeyedShard {
         policy.restart = Restart::Transient;
         policy.stop_after_idle.get_or_insert(IDLE_DEFAULT);
         Ok(spec)
+    }
+
+    /// Makes room for the actor of a key, and starts it. The caller has the key's turn. Only a new
+    /// call, which has a `slot`, waits for room.
+    async fn start(
+        &self,
+        key: &str,
+        slot: Option<StoreSlot>,
+    ) -> Result<Result<Running, StartError>, Opened> {
+        let spec = self.spec(key).map_err(Opened::Failed)?;
+        let room = self.running.make_room(slot.is_none()).await;
+        let place = room.map(Some).map_err(|no_room| {
+            if no_room.lasts {
+                let problems = &self.data().store.problems;
+                problems.note_failure(ActorProblem::TooManyActors, key, String::new());
+            }
+            // Callers of all releases ask again after this answer, until their deadlines.
+            Opened::Moving
+        })?;
+        Ok(self.actors.start(key, spec, StartPermit { slot, place }))
     }
 
     /// Starts an actor whose reminder is due by `now`, and waits for the delivery. A running actor
@@ -179,10 +204,7 @@ impl KeyedShard {
             self.data().store.problems.note_asleep(&key, Some(&state));
             return false;
         }
-        let Ok(Ok(running)) = self
-            .spec(&key)
-            .map(|spec| self.actors.start(&key, spec, None))
-        else {
+        let Ok(Ok(running)) = self.start(&key, None).await else {
             return false;
         };
         let id = running.actor.id();
@@ -271,9 +293,9 @@ impl HeldShard for KeyedShard {
                     running.actor.set_evicted(false);
                     Ok(running)
                 }
-                None => match self.spec(&key) {
-                    Ok(spec) => self.actors.start(&key, spec, slot),
-                    Err(why) => return Opened::Failed(why),
+                None => match self.start(&key, slot).await {
+                    Ok(running) => running,
+                    Err(answer) => return answer,
                 },
             };
             drop(turn);

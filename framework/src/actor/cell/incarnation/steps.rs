@@ -95,7 +95,10 @@ impl<A: Actor> Runner<'_, A> {
     ) -> Result<bool, Leave<A>> {
         let is_evicted = self.header.is_evicted() && !is_stopping && !cx.any().has_open_work();
         let next = match timers.poll(!self.cell.mailbox().is_empty(inbox), is_evicted, task) {
-            None => return Ok(false),
+            None => {
+                self.header.decline_eviction();
+                return Ok(false);
+            }
             Some(Due::Tick(index)) => Next::Tick(index),
             Some(Due::Reminder) => Next::Reminder,
             Some(Due::Stop) if cx.pipeline().is_some_and(|it| !it.may_begin(false)) => {

@@ -1,0 +1,41 @@
+//! The settings of a [`ChildSpec`] that only the keyed actors of a cluster have.
+
+use std::time::Duration;
+
+use super::ChildSpec;
+use crate::actor::Actor;
+
+impl<A: Actor> ChildSpec<A> {
+    /// Deletes the saved state of a keyed actor of `quorate-regions` so long after its last save.
+    /// Nothing is deleted while the actor runs or a reminder waits. The keys of
+    /// [requests](crate::Request::once) stay for their time, also if the state ends earlier.
+    ///
+    /// A cluster refuses this for singletons and supervised children. Outside of a cluster it has
+    /// no effect.
+    pub fn forget_after(mut self, lifetime: Duration) -> Self {
+        self.custom().lifetime = Some(lifetime);
+        self
+    }
+
+    /// Keeps a keyed actor of `quorate-regions` running for its whole idle time, also on a node that
+    /// is short of memory. Use this for an actor with timers or unsaved state that must last.
+    ///
+    /// Other keyed actors may end early there, as if their idle time were over. If none can, the
+    /// calls to further keys wait.
+    pub fn never_evict(mut self) -> Self {
+        self.custom().may_be_evicted = false;
+        self
+    }
+
+    /// Returns the setting of [`forget_after`](Self::forget_after).
+    #[doc(hidden)]
+    pub fn lifetime(&self) -> Option<Duration> {
+        self.custom.as_ref()?.lifetime
+    }
+
+    /// Returns false after [`never_evict`](Self::never_evict).
+    #[doc(hidden)]
+    pub fn may_be_evicted(&self) -> bool {
+        self.custom.as_ref().is_none_or(|it| it.may_be_evicted)
+    }
+}

@@ -1,0 +1,50 @@
+//! [`Eviction`]: the request of a host that an actor should end before its idle time is over.
+//!
+//! The actor decides in its own turn. It ends as an idle actor does, and so never with a message
+//! in its mailbox, with open work, or with a save under way.
+
+use std::sync::atomic::Ordering;
+
+use super::Header;
+
+/// The moment at which an actor should end as idle. The value guards no other memory.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Eviction {
+    Never,
+    /// As soon as it has nothing to do.
+    WhenIdle,
+    /// In its next turn, or not at all.
+    Now,
+}
+
+impl Header {
+    pub(crate) fn set_eviction(&self, eviction: Eviction) {
+        (self.rare().eviction).store(eviction as u8, Ordering::Relaxed);
+        self.rare().life_changed.notify_waiters();
+    }
+
+    #[inline]
+    pub(crate) fn is_evicted(&self) -> bool {
+        !self.has_eviction(Eviction::Never)
+    }
+
+    /// Notes that the actor goes on running after this turn.
+    pub(crate) fn decline_eviction(&self) {
+        if self.has_eviction(Eviction::Now) {
+            self.set_eviction(Eviction::Never);
+        }
+    }
+
+    /// Waits for the answer to [`Eviction::Now`], and returns whether the actor has ended.
+    pub(crate) async fn evicted(&self) -> bool {
+        self.until(|life| life.is_gone() || !self.has_eviction(Eviction::Now))
+            .await;
+        self.is_gone()
+    }
+
+    #[inline]
+    fn has_eviction(&self, eviction: Eviction) -> bool {
+        let rare = self.rare.get();
+        rare.map_or(0, |it| it.eviction.load(Ordering::Relaxed)) == eviction as u8
+    }
+}

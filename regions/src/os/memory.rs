@@ -1,0 +1,114 @@
+//! [`MemoryGauge`]: how much of the memory that it may use this process has taken.
+//!
+//! It reads files that only Linux has, and finds no limit anywhere else.
+
+use std::fs::read_to_string;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use quorate::host::is_simulated;
+use rustix::process::{Resource, getrlimit};
+
+/// The time between two readings of the limits, which an orchestrator may change.
+const LIMITS_LAST: Duration = Duration::from_secs(5);
+
+/// The bytes that the process has taken, and their limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct MemoryUse {
+    pub(crate) used: u64,
+    pub(crate) limit: u64,
+}
+
+impl MemoryUse {
+    pub(crate) fn percent(self) -> u64 {
+        self.used * 100 / self.limit.max(1)
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct MemoryGauge {
+    /// The limit of the machine or of a control group, and the time of its reading.
+    resident_max: Option<(Option<u64>, Instant)>,
+}
+
+impl MemoryGauge {
+    /// Returns the use of the limit that is nearest: the machine's memory, a control group's, or
+    /// one of `ulimit`. The cache of files does not count, since the kernel gives it up.
+    pub(crate) fn read(&mut self, now: Instant) -> Option<MemoryUse> {
+        if is_simulated() {
+            return None;
+        }
+        self.resident_max
+            .take_if(|(_, at)| now >= *at + LIMITS_LAST);
+        let (resident_max, _) = *(self.resident_max).get_or_insert_with(|| (resident_max(), now));
+        let status = read_to_string("/proc/self/status").ok()?;
+        let limits = [
+            ("RssAnon:", resident_max),
+            ("VmData:", getrlimit(Resource::Data).current),
+            ("VmSize:", getrlimit(Resource::As).current),
+        ];
+        let uses = limits.into_iter().filter_map(|(name, limit)| {
+            let (limit, used) = (limit?, bytes_in(&status, name)?);
+            Some(MemoryUse { used, limit })
+        });
+        uses.max_by_key(|it| it.percent())
+    }
+}
+
+fn resident_max() -> Option<u64> {
+    let machine = bytes_in(&read_to_string("/proc/meminfo").ok()?, "MemTotal:");
+    let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let limits = group_limits(&groups, Path::new("/sys/fs/cgroup"));
+    limits.chain(machine).min()
+}
+
+/// Returns the limits of the control groups of a process, and of all groups above them. A container
+/// may see its own group as the root, under a path that does not exist.
+fn group_limits(groups: &str, root: &Path) -> impl Iterator<Item = u64> {
+    let files = groups.lines().flat_map(move |line| {
+        let (controllers, path) = (line.split_once(':'))
+            .and_then(|(_, rest)| rest.split_once(":/"))
+            .unwrap_or(("none", ""));
+        let names: &[_] = match controllers {
+            "" => &["memory.max", "memory.high"],
+            _ if controllers.split(',').any(|it| it == "memory") => &["memory.limit_in_bytes"],
+            _ => &[],
+        };
+        Path::new(path).ancestors().flat_map(move |group| {
+            (names.iter()).map(move |name| root.join(controllers).join(group).join(name))
+        })
+    });
+    // A group without a limit has the word `max`.
+    files.filter_map(|file| read_to_string(file).ok()?.trim().parse().ok())
+}
+
+/// Returns a value of a file in `/proc` that lists them in kB.
+fn bytes_in(list: &str, name: &str) -> Option<u64> {
+    let value = list.lines().find_map(|line| line.strip_prefix(name))?;
+    Some(value.split_whitespace().next()?.parse::<u64>().ok()? * 1_024)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lowest_limit_above_a_process_is_found_in_both_versions_of_control_groups() {
+        let root = tempfile::tempdir().unwrap();
+        for (file, limit) in [
+            ("memory.max", "900"),
+            ("pod/memory.max", "500"),
+            ("pod/app/memory.max", "max"),
+            ("memory/memory.limit_in_bytes", "700"),
+        ] {
+            let file = root.path().join(file);
+            std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+            std::fs::write(file, format!("{limit}\n")).unwrap();
+        }
+        let lowest = |groups| group_limits(groups, root.path()).min();
+        assert_eq!(lowest("0::/pod/app\n"), Some(500));
+        assert_eq!(lowest("0::/\n"), Some(900));
+        assert_eq!(lowest("5:cpu:/pod\n4:memory:/docker/1f\n"), Some(700));
+        assert_eq!(lowest("5:cpu:/pod\nnonsense\n"), None);
+    }
+}

@@ -1,0 +1,105 @@
+//! [`ActorBound`]: how many keyed actors a node may run. Pure code.
+//!
+//! Without `node.actors_max`, there is no bound until the process is short of memory. The size of
+//! an actor is the program's business, so the bound is then taken from the number that fills it.
+//! An allocator seldom gives memory back, so only further growth lowers the bound again.
+
+use crate::os::memory::MemoryUse;
+
+/// The percentages of its memory at which a process gets a bound, and loses it.
+const SHORT: u64 = 80;
+const AMPLE: u64 = 70;
+/// From this percentage on, no actor starts beyond the bound.
+const CRITICAL: u64 = 90;
+/// The bound falls by a tenth each time that the process grows by so many percent.
+const GROWTH: u64 = 2;
+/// Short of [`CRITICAL`], one actor may run for so many bytes of the limit. Fewer would take too
+/// little of the memory to be the cause of its lack.
+const BYTES_AN_ACTOR: u64 = 128 << 10;
+const ACTORS_MIN: usize = 100;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ActorBound {
+    Configured(usize),
+    Unbounded,
+    /// The process had taken `percent` of its memory when this was set.
+    ByMemory {
+        actors: usize,
+        percent: u64,
+    },
+}
+
+impl ActorBound {
+    pub(super) fn actors(self) -> usize {
+        match self {
+            Self::Configured(actors) | Self::ByMemory { actors, .. } => actors,
+            Self::Unbounded => usize::MAX,
+        }
+    }
+
+    /// Returns whether a start must wait if no actor can be evicted for it.
+    pub(super) fn is_strict(self) -> bool {
+        !matches!(self, Self::ByMemory { percent, .. } if percent < CRITICAL)
+    }
+
+    /// Returns the bound for a process with this memory and so many actors.
+    pub(super) fn reviewed(self, memory: MemoryUse, running: usize) -> Self {
+        let percent = memory.percent();
+        let lowers_at = match self {
+            Self::Configured(_) => return self,
+            _ if percent < AMPLE => return Self::Unbounded,
+            Self::Unbounded => SHORT,
+            Self::ByMemory { percent, .. } => percent + GROWTH,
+        };
+        if percent < lowers_at {
+            return self;
+        }
+        let least = match percent {
+            ..CRITICAL => ACTORS_MIN.max((memory.limit / BYTES_AN_ACTOR) as usize),
+            _ => ACTORS_MIN,
+        };
+        let actors = least.max(running.min(self.actors()) / 10 * 9);
+        Self::ByMemory { actors, percent }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LIMIT: u64 = 1 << 30;
+
+    /// Starts actors of one size beside other data. Returns the peak percentage, and their number.
+    fn crawl(other_percent: u64, actor_bytes: u64, starts: usize) -> (u64, usize) {
+        let (mut bound, mut running, mut used) = (ActorBound::Unbounded, 0, 0);
+        for _ in 0..starts {
+            used = used.max(LIMIT / 100 * other_percent + running as u64 * actor_bytes);
+            bound = bound.reviewed(MemoryUse { used, limit: LIMIT }, running);
+            running = bound.actors().min(running + 1);
+        }
+        (used * 100 / LIMIT, running)
+    }
+
+    #[test]
+    fn actors_of_any_size_leave_their_process_room() {
+        for bytes in [3_000, 100_000, 2_000_000] {
+            let (percent, running) = crawl(10, bytes, 1_000_000);
+            assert!((SHORT..=CRITICAL).contains(&percent), "{bytes}: {percent}");
+            assert!(running as u64 * bytes > LIMIT / 2, "{bytes}: {running}");
+        }
+    }
+
+    #[test]
+    fn a_program_that_fits_keeps_all_its_actors() {
+        assert_eq!(crawl(10, 6_000, 120_000).1, 120_000);
+        assert_eq!(crawl(84, 6_000, 8_000).1, 8_000);
+    }
+
+    #[test]
+    fn a_bound_ends_when_the_memory_has_returned() {
+        let at = |used| MemoryUse { used, limit: 100 };
+        let bound = ActorBound::Unbounded.reviewed(at(80), 1_000);
+        assert_eq!(bound.reviewed(at(75), 900).actors(), 900);
+        assert_eq!(bound.reviewed(at(60), 900), ActorBound::Unbounded);
+    }
+}
