@@ -7,7 +7,7 @@ use quorate_regions::testing::TestNode;
 
 use super::counter::{BYSTANDER, COUNTERS, Cost, Counter, HOT, WORKED};
 use super::load::{arrive, burst};
-use super::{CAPACITY, MS, SECOND, distant_regions, one_node};
+use super::{CAPACITY, MS, SECOND, distant_regions, one_node, one_node_with};
 use crate::{Outcome, observer, planted};
 
 /// The seconds in which a flood finds its level, and those in which that level is measured.
@@ -156,11 +156,12 @@ fn a_flood_of_saves_on_a_slow_disk_leaves_no_save_in_doubt() {
     let flood = Flood {
         cost: Cost::Store,
         keys: 10_000,
-        capacity: 1_200,
+        capacity: 600,
         ..Flood::KEYS
     };
     simulate(async || {
-        let cluster = one_node().await?;
+        // The short leases of other tests would be the limit on such a disk.
+        let cluster = one_node_with(|it| it.set("timings.lease", "4s")).await?;
         cluster.node("east", 0).set_disk_delay(200 * MS);
         flood.check(cluster.node("east", 0)).await
     });

@@ -13,6 +13,7 @@ mod load;
 mod spared;
 
 use quorate::testing::SimulationError;
+use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 
@@ -33,8 +34,14 @@ fn program(node: ClusterBuilder) -> ClusterBuilder {
 }
 
 async fn one_node() -> Result<TestCluster, SimulationError> {
+    one_node_with(|config| config).await
+}
+
+async fn one_node_with(
+    configure: fn(ConfigBuilder) -> ConfigBuilder,
+) -> Result<TestCluster, SimulationError> {
     observer::watch_panics();
-    let cluster = TestCluster::start(&[("east", 1)], program).await?;
+    let cluster = TestCluster::start_with(&[("east", 1)], configure, program).await?;
     cluster.settle().await?;
     Ok(cluster)
 }

@@ -34,14 +34,14 @@ async fn serve(opens_keys: bool) -> (System, Listener) {
     let system = System::new("app");
     system.spawn(Owner::spec().name(OWNER)).await.unwrap();
     if opens_keys {
-        system.open_keys_by(|owner: ActorRef<Owner>, key| {
+        system.open_keys_by(|owner: ActorRef<Owner>, key, _| {
             Box::pin(async move {
                 // A start takes time, in which calls arrive.
                 tokio::time::sleep(Duration::from_millis(20)).await;
-                match &*key {
+                Some(match &*key {
                     "later" => KeyAnswer::Later,
                     _ => KeyAnswer::Running(ActorAddress::of(&owner).unwrap(), 1),
-                }
+                })
             })
         });
     }
@@ -73,7 +73,7 @@ async fn each_early_call_is_handled_once_whether_or_not_the_other_node_keeps_it(
                 tokio::spawn(async move {
                     let opened = redirector
                         .early()
-                        .open_key(&caller, &owner, key, |_| true)
+                        .open_key(&caller, &owner, (key, PATIENCE), |_| true)
                         .await;
                     assert_eq!(opened.is_some(), opens_keys);
                     redirector.set(&found, 1);
@@ -121,11 +121,12 @@ async fn a_key_is_asked_for_in_the_session_that_later_calls_take() {
     let (key, _) = ActorRef::<Owner>::redirected();
     let opened = tokio::time::timeout(
         PATIENCE,
-        key.early().open_key(&caller, &owner, "now", |_| true),
+        key.early()
+            .open_key(&caller, &owner, ("now", PATIENCE), |_| true),
     )
     .await;
     assert!(
-        matches!(opened, Ok(Some((KeyAnswer::Running(..), _)))),
+        matches!(opened, Ok(Some((Some(KeyAnswer::Running(..)), _)))),
         "{opened:?}"
     );
 }
