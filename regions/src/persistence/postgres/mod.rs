@@ -17,6 +17,7 @@
 //! - `schema`, `statements`: the SQL.
 //! - `rows`: the rows of one shard, with a method for each statement; `pages` reads many.
 //! - `writer`: the task that opens a shard and writes its batches; `health` has its failures.
+//! - `saves`: one statement for the batches of many shards.
 //! - `shard`, `store`: the interfaces of `storage`.
 
 mod certificate;
@@ -27,6 +28,7 @@ mod health;
 mod pages;
 mod pool;
 mod rows;
+mod saves;
 mod schema;
 mod shard;
 mod statements;

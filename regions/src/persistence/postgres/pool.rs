@@ -13,6 +13,7 @@ use tokio_postgres::error::SqlState;
 use super::connection::{DatabaseConnection, SqlValues};
 use super::endpoint::{DatabaseEndpoint, ServerAddress};
 use super::error::DatabaseError;
+use super::saves::SharedSaves;
 use crate::backoff::Backoff;
 use crate::config::PostgresConfig;
 
@@ -34,6 +35,7 @@ pub(super) struct ConnectionPool {
     /// The server that has worked last. It is locked while a connection is being made.
     server: Arc<tokio::sync::Mutex<ServerAddress>>,
     state: Mutex<PoolState>,
+    pub(super) saves: SharedSaves,
 }
 
 #[derive(Default)]
@@ -73,6 +75,7 @@ impl ConnectionPool {
             sessions: Arc::new(Semaphore::new(section.connections.into())),
             server: Arc::default(),
             state: Mutex::default(),
+            saves: SharedSaves::default(),
             section,
         }
     }

@@ -16,6 +16,7 @@ use super::connection::SqlValues;
 use super::error::DatabaseError;
 use super::health::DatabaseHealth;
 use super::pool::ConnectionPool;
+use super::saves::{SavedRow, ShardSave, SharedSaves};
 use super::statements as sql;
 
 pub(super) type Queried<T> = Result<T, DatabaseError>;
@@ -179,36 +180,32 @@ impl DatabaseRows {
 
     /// Writes distinct keys, of which all or none have a record.
     pub(super) async fn write(&self, changes: &[RowChange]) -> Queried<()> {
-        let ids = column(changes, |it| self.id(&it.key));
-        let records: Vec<_> = changes.iter().filter_map(|it| it.record.as_ref()).collect();
-        let rows = if records.is_empty() {
-            self.query(sql::DELETE, &[&ids, &0_i64, &0_i64, &0_i64])
-                .await?
-        } else {
-            let sizes = column(changes, |it| bigint(it.size()));
-            let values: &SqlValues = &[
-                &ids,
-                &bigint(records.len()),
-                &sizes.iter().sum::<i64>(),
-                &bigint(records.iter().filter_map(|it| it.remind_at).count()),
-                &self.name,
-                &column(changes, |it| it.shows_key.then_some(&it.key)),
-                &column(changes, |it| &it.view),
-                &sizes,
-                &column(&records, |it| Some(&*it.state.as_ref()?.bytes)),
-                &column(&records, |it| Some(it.state.as_ref()?.shape.cast_signed())),
-                &column(&records, |it| it.shape.map(u64::cast_signed)),
-                &column(&records, |it| Some(&*it.arguments.as_ref()?.bytes)),
-                &column(&records, |it| {
-                    Some(it.arguments.as_ref()?.shape.cast_signed())
-                }),
-                &column(&records, |it| bigint(it.saved_at.0)),
-                &column(&records, |it| Some(bigint(it.remind_at?.0))),
-                &column(&records, |it| Some(bigint(it.expires_at?.0))),
-            ];
-            self.query(sql::SAVE, values).await?
+        let saved = |change: &RowChange| {
+            Some(SavedRow {
+                record: change.record.clone()?,
+                id: self.id(&change.key),
+                key: change.shows_key.then(|| change.key.clone()),
+                view: change.view.clone(),
+                bytes: change.size(),
+            })
         };
-        self.confirm(rows.first().ok_or(DatabaseError::Mismatch)?)
+        let Some(rows) = changes.iter().map(saved).collect() else {
+            let ids = column(changes, |it| self.id(&it.key));
+            let rows = self.query(sql::DELETE, &[&ids]).await?;
+            return self.confirm(rows.first().ok_or(DatabaseError::Mismatch)?);
+        };
+        let save = ShardSave {
+            shard: self.shard.clone(),
+            name: self.name.clone(),
+            owner: self.owner,
+            epoch: self.epoch,
+            ids: self.ids(),
+            turn: self.turn(),
+            rows,
+        };
+        let turn = SharedSaves::save(&self.pool, save).await?;
+        self.turn.store(turn, Ordering::Relaxed);
+        Ok(())
     }
 
     /// Returns the record of a key, and whether the last write that the read saw is confirmed.
@@ -332,7 +329,7 @@ impl DatabaseRows {
 
     /// Returns the last turn that the database has confirmed.
     pub(super) fn turn(&self) -> i64 {
-        // The writer's reply to `Settle` orders this load after the store in `confirm`, so no read
+        // The writer's reply to `Settle` orders this load after the store of a turn, so no read
         // expects a turn from before a confirmed save.
         self.turn.load(Ordering::Relaxed)
     }
@@ -388,7 +385,7 @@ fn on_primary(query: &str) -> String {
     [query, sql::ON_PRIMARY].concat()
 }
 
-fn column<'a, R, T>(rows: &'a [R], value: impl Fn(&'a R) -> T) -> Vec<T> {
+pub(super) fn column<'a, R, T>(rows: &'a [R], value: impl Fn(&'a R) -> T) -> Vec<T> {
     rows.iter().map(value).collect()
 }
 

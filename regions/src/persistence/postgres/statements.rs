@@ -66,27 +66,54 @@ macro_rules! range {
     };
 }
 
-/// Guards a change of the records with the ids `$7` by the turn `$6`. `$8` to `$10` are the totals
-/// of the new records. The result is the next turn, or no row.
-macro_rules! change {
-    ($change:literal) => {
+/// Saves the records of several shards, each guarded by its turn. `$1` to `$10` have a value for
+/// each shard, and the other parameters one for each record. Only the shards that the query `$free`
+/// returns are written. The result has the next turn of each shard whose guard holds.
+macro_rules! save {
+    ($free:literal) => {
         concat!(
-            "WITH replaced AS (
-               SELECT count(*) AS records, coalesce(sum(bytes), 0)::bigint AS bytes,
+            "WITH writes AS (
+               SELECT * FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::bytea[],
+                 $5::bytea[], $6::bigint[], $7::text[], $8::bigint[], $9::bigint[], $10::bigint[]
+               ) AS w (shard, owner, epoch, first_id, end_id, turn, name, records, bytes, reminded)
+             ), free AS (",
+            $free,
+            "), replaced AS (
+               SELECT shard, count(*) AS records, sum(bytes)::bigint AS bytes,
                  count(remind_at) AS reminded
-               FROM quorate_records WHERE id = ANY($7::bytea[])
+               FROM quorate_records WHERE id = ANY($12::bytea[]) GROUP BY shard
              ), held AS (
                UPDATE quorate_shards s SET turn = s.turn + 1,
-                 records = s.records - r.records + $8::bigint,
-                 bytes = s.bytes - r.bytes + $9::bigint,
-                 reminded = s.reminded - r.reminded + $10::bigint
-               FROM replaced r WHERE",
-            is_own!(),
-            "AND s.epoch = $3 AND s.turn = $6
-               RETURNING s.turn
-             ), changed AS (",
-            $change,
-            " RETURNING 1) SELECT turn FROM held"
+                 records = s.records - coalesce(r.records, 0) + w.records,
+                 bytes = s.bytes - coalesce(r.bytes, 0) + w.bytes,
+                 reminded = s.reminded - coalesce(r.reminded, 0) + w.reminded
+               FROM writes w LEFT JOIN replaced r USING (shard)
+               WHERE s.shard = w.shard AND w.shard IN (SELECT shard FROM free)
+                 AND s.owner = w.owner AND s.epoch = w.epoch AND s.turn = w.turn
+                 AND (s.records = 0 OR (
+                   SELECT id FROM quorate_records WHERE id >= w.first_id AND id < w.end_id
+                   ORDER BY id DESC LIMIT 1
+                 ) IS NOT NULL)
+               RETURNING s.shard, s.turn, w.name
+             ), changed AS (
+               INSERT INTO quorate_records (shard, name, id, key, view, bytes, archive,
+                 archive_shape, state_shape, arguments, arguments_shape, saved_at, remind_at,
+                 expires_at)
+               SELECT shard, name, id, key, view::jsonb, bytes, archive, archive_shape,
+                 state_shape, arguments, arguments_shape, saved_at, remind_at, expires_at
+               FROM held JOIN unnest($11::text[], $12::bytea[], $13::text[], $14::text[],
+                 $15::bigint[], $16::bytea[], $17::bigint[], $18::bigint[], $19::bytea[],
+                 $20::bigint[], $21::bigint[], $22::bigint[], $23::bigint[]
+               ) AS r (shard, id, key, view, bytes, archive, archive_shape, state_shape,
+                 arguments, arguments_shape, saved_at, remind_at, expires_at) USING (shard)
+               ON CONFLICT (id) DO UPDATE SET key = excluded.key, view = excluded.view,
+                 bytes = excluded.bytes, archive = excluded.archive,
+                 archive_shape = excluded.archive_shape, state_shape = excluded.state_shape,
+                 arguments = excluded.arguments, arguments_shape = excluded.arguments_shape,
+                 saved_at = excluded.saved_at, remind_at = excluded.remind_at,
+                 expires_at = excluded.expires_at
+               RETURNING 1
+             ) SELECT shard, turn FROM held"
         )
     };
 }
@@ -151,25 +178,30 @@ pub(super) const SKIP_LOST_TURNS: &str = "
     UPDATE quorate_shards SET epoch = $3, turn = $6 + 1
     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND turn < $6";
 
-pub(super) const SAVE: &str = change!(
-    "INSERT INTO quorate_records (shard, name, id, key, view, bytes, archive, archive_shape,
-       state_shape, arguments, arguments_shape, saved_at, remind_at, expires_at)
-     SELECT $1, $11::text, id, key, view::jsonb, bytes, archive, archive_shape,
-       state_shape, arguments, arguments_shape, saved_at, remind_at, expires_at
-     FROM held, unnest($7::bytea[], $12::text[], $13::text[], $14::bigint[], $15::bytea[],
-       $16::bigint[], $17::bigint[], $18::bytea[], $19::bigint[], $20::bigint[], $21::bigint[],
-       $22::bigint[]
-     ) AS r (id, key, view, bytes, archive, archive_shape,
-       state_shape, arguments, arguments_shape, saved_at, remind_at, expires_at)
-     ON CONFLICT (id) DO UPDATE SET key = excluded.key, view = excluded.view,
-       bytes = excluded.bytes, archive = excluded.archive, archive_shape = excluded.archive_shape,
-       state_shape = excluded.state_shape, arguments = excluded.arguments,
-       arguments_shape = excluded.arguments_shape, saved_at = excluded.saved_at,
-       remind_at = excluded.remind_at, expires_at = excluded.expires_at"
+/// Skips a shard whose row is locked, which would hold the other shards up.
+pub(super) const SAVE_TOGETHER: &str = save!(
+    "SELECT shard FROM quorate_shards WHERE shard = ANY($1::text[]) FOR NO KEY UPDATE SKIP LOCKED"
 );
 
-pub(super) const DELETE: &str = change!(
-    "DELETE FROM quorate_records WHERE id = ANY($7::bytea[]) AND EXISTS (SELECT 1 FROM held)"
+pub(super) const SAVE_ALONE: &str = save!("SELECT shard FROM writes");
+
+/// Deletes the records with the ids `$7`, guarded by the turn. Returns the next turn, or no row.
+pub(super) const DELETE: &str = concat!(
+    "WITH replaced AS (
+       SELECT count(*) AS records, coalesce(sum(bytes), 0)::bigint AS bytes,
+         count(remind_at) AS reminded
+       FROM quorate_records WHERE id = ANY($7::bytea[])
+     ), held AS (
+       UPDATE quorate_shards s SET turn = s.turn + 1, records = s.records - r.records,
+         bytes = s.bytes - r.bytes, reminded = s.reminded - r.reminded
+       FROM replaced r WHERE",
+    is_own!(),
+    "AND s.epoch = $3 AND s.turn = $6
+       RETURNING s.turn
+     ), changed AS (
+       DELETE FROM quorate_records WHERE id = ANY($7::bytea[]) AND EXISTS (SELECT 1 FROM held)
+       RETURNING 1
+     ) SELECT turn FROM held"
 );
 
 pub(super) const LOAD: &str = read!(

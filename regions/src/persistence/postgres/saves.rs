@@ -1,0 +1,184 @@
+//! [`SharedSaves`]: lets the saves that a node makes at the same time share a statement.
+//!
+//! The database spends far more on planning a statement than on one of its rows. A prepared
+//! statement would save less, and would not pass a pooler. Each shard keeps its own guard, so it
+//! succeeds or fails as it would alone.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::host::{Mutex, erased};
+use tokio::sync::oneshot;
+use tokio_postgres::Row;
+
+use super::connection::SqlValues;
+use super::error::DatabaseError;
+use super::pool::ConnectionPool;
+use super::rows::{Queried, bigint, column};
+use super::statements as sql;
+use crate::records::Record;
+
+/// The time for which saves gather behind a statement. A distant or a blocked database then gets
+/// the next statement beside it.
+const GATHER_MAX: Duration = Duration::from_millis(10);
+/// The size at which a statement takes no further shard.
+const STATEMENT_BYTES: usize = 1 << 20;
+
+/// The saves of one shard, with the values that guard them.
+pub(super) struct ShardSave {
+    pub(super) shard: String,
+    pub(super) name: String,
+    pub(super) owner: i64,
+    pub(super) epoch: Option<i64>,
+    pub(super) ids: (Vec<u8>, Vec<u8>),
+    pub(super) turn: i64,
+    pub(super) rows: Vec<SavedRow>,
+}
+
+pub(super) struct SavedRow {
+    pub(super) id: Vec<u8>,
+    pub(super) key: Option<String>,
+    pub(super) view: Option<String>,
+    pub(super) bytes: usize,
+    pub(super) record: Record,
+}
+
+/// The saves that wait for a statement. Each shard's writer has one at a time.
+#[derive(Default)]
+pub(super) struct SharedSaves(Mutex<Waiting>);
+
+#[derive(Default)]
+struct Waiting {
+    saves: VecDeque<(Arc<ShardSave>, Answer)>,
+    has_task: bool,
+}
+
+/// Takes the next turn of a shard; `None` if nothing has changed, and the shard must try alone.
+type Answer = oneshot::Sender<Queried<Option<i64>>>;
+
+impl SharedSaves {
+    /// Makes one attempt, and returns the shard's next turn.
+    ///
+    /// # Cancel safety
+    ///
+    /// The statement is cancelled when all its shards have given up. Until then it may succeed.
+    pub(super) async fn save(pool: &Arc<ConnectionPool>, save: ShardSave) -> Queried<i64> {
+        let (save, (answer, answered)) = (Arc::new(save), oneshot::channel());
+        {
+            let mut waiting = pool.saves.0.lock();
+            waiting.saves.push_back((Arc::clone(&save), answer));
+            if !std::mem::replace(&mut waiting.has_task, true) {
+                tokio::spawn(erased(send_all(Arc::clone(pool))));
+            }
+        }
+        let ended = || DatabaseError::Interrupted("the node is stopping".into());
+        if let Some(turn) = answered.await.map_err(|_| ended())?? {
+            return Ok(turn);
+        }
+        let rows = query(pool, sql::SAVE_ALONE, &[Arc::clone(&save)]).await?;
+        turn_in(&rows, &save)?.ok_or(DatabaseError::Mismatch)
+    }
+
+    /// Returns the saves of the next statement. Without any, the task must end.
+    fn next(&self) -> Option<(Vec<Arc<ShardSave>>, Vec<Answer>)> {
+        let mut waiting = self.0.lock();
+        waiting.saves.retain(|(_, answer)| !answer.is_closed());
+        waiting.has_task = !waiting.saves.is_empty();
+        // The writers of two leases may have the same shard, which one statement cannot tell apart.
+        let (mut shards, mut bytes) = (BTreeSet::new(), 0);
+        let mut fits = |save: &ShardSave| {
+            let has_room = bytes < STATEMENT_BYTES;
+            bytes += save.rows.iter().map(SavedRow::size).sum::<usize>();
+            has_room && shards.insert(save.shard.clone())
+        };
+        let count = waiting.saves.iter().take_while(|it| fits(&it.0)).count();
+        (count > 0).then(|| waiting.saves.drain(..count).unzip())
+    }
+}
+
+impl SavedRow {
+    fn size(&self) -> usize {
+        self.bytes + self.view.as_ref().map_or(0, String::len)
+    }
+}
+
+async fn send_all(pool: Arc<ConnectionPool>) {
+    while let Some((saves, answers)) = pool.saves.next() {
+        let statement = tokio::spawn(erased(send(Arc::clone(&pool), saves, answers)));
+        drop(tokio::time::timeout(GATHER_MAX, statement).await);
+    }
+}
+
+async fn send(pool: Arc<ConnectionPool>, saves: Vec<Arc<ShardSave>>, mut answers: Vec<Answer>) {
+    let given_up = async {
+        for answer in &mut answers {
+            answer.closed().await;
+        }
+    };
+    let result = tokio::select! {
+        result = query(&pool, sql::SAVE_TOGETHER, &saves) => result,
+        () = given_up => return,
+    };
+    for (save, answer) in saves.iter().zip(answers) {
+        drop(answer.send(match &result {
+            Ok(rows) => turn_in(rows, save),
+            // The cause may lie with another shard.
+            Err(DatabaseError::Rejected(_) | DatabaseError::Aborted(_)) => Ok(None),
+            Err(error) => Err(error.clone()),
+        }));
+    }
+}
+
+fn turn_in(rows: &[Row], save: &ShardSave) -> Queried<Option<i64>> {
+    for row in rows {
+        if row.try_get::<_, &str>("shard")? == save.shard {
+            return Ok(Some(row.try_get("turn")?));
+        }
+    }
+    Ok(None)
+}
+
+async fn query(
+    pool: &Arc<ConnectionPool>,
+    statement: &str,
+    saves: &[Arc<ShardSave>],
+) -> Queried<Vec<Row>> {
+    let total = |of: fn(&SavedRow) -> usize| {
+        column(saves, |it| bigint(it.rows.iter().map(of).sum::<usize>()))
+    };
+    let (mut shards, mut rows) = (Vec::new(), Vec::new());
+    for save in saves {
+        shards.extend(save.rows.iter().map(|_| &save.shard));
+        rows.extend(&save.rows);
+    }
+    let records = column(&rows, |it| &it.record);
+    let values: &SqlValues = &[
+        &column(saves, |it| &it.shard),
+        &column(saves, |it| it.owner),
+        &column(saves, |it| it.epoch),
+        &column(saves, |it| &it.ids.0),
+        &column(saves, |it| &it.ids.1),
+        &column(saves, |it| it.turn),
+        &column(saves, |it| &it.name),
+        &total(|_| 1),
+        &total(|it| it.bytes),
+        &total(|it| usize::from(it.record.remind_at.is_some())),
+        &shards,
+        &column(&rows, |it| &it.id),
+        &column(&rows, |it| &it.key),
+        &column(&rows, |it| &it.view),
+        &column(&rows, |it| bigint(it.bytes)),
+        &column(&records, |it| Some(&*it.state.as_ref()?.bytes)),
+        &column(&records, |it| Some(it.state.as_ref()?.shape.cast_signed())),
+        &column(&records, |it| it.shape.map(u64::cast_signed)),
+        &column(&records, |it| Some(&*it.arguments.as_ref()?.bytes)),
+        &column(&records, |it| {
+            Some(it.arguments.as_ref()?.shape.cast_signed())
+        }),
+        &column(&records, |it| bigint(it.saved_at.0)),
+        &column(&records, |it| Some(bigint(it.remind_at?.0))),
+        &column(&records, |it| Some(bigint(it.expires_at?.0))),
+    ];
+    pool.query(statement, values).await
+}
