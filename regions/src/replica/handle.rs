@@ -18,6 +18,7 @@ use crate::id::{ProcessId, RaftGroupId, RaftId, RaftNode, StartId};
 use crate::lease::{Acceptor, ApplyTimes, Op, Outcome, Time};
 
 use super::admission;
+use super::departures::remove_silent_learners;
 use super::disk::{Damage, DataDir, DataDirOwner, Writer};
 use super::doubts::{Doubts, KnownDoubts, term_after_doubt};
 use super::error::{OpenError, ProposeError, RaftGroupError, StartError, StopCause};
@@ -210,6 +211,8 @@ impl Replica {
         tasks.spawn(erased(quietly(compaction.run())));
         let changes = admission::finish_changes(raft.clone(), timing.election_max);
         tasks.spawn(erased(quietly(changes)));
+        let departures = remove_silent_learners(raft.clone(), Arc::clone(formats), timing);
+        tasks.spawn(erased(quietly(departures)));
         let status = status::follow(raft.server_metrics(), raft.metrics(), writer.clone());
         network.pace.follow(status.clone());
         let inner = ReplicaInner {

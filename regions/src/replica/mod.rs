@@ -5,6 +5,7 @@
 //! replaced.
 //!
 //! - `handle`, `admission`, `voters`, `status`: the replica, and its place in the Raft group.
+//! - `departures`: the removal of learners that have left.
 //! - `requests`: the way of a request into the log.
 //! - `raft`: the log, the applied state, and calls between replicas.
 //! - `disk`: the files `quorate.redb` and `records.redb`.
@@ -31,6 +32,7 @@
 //! connection; a [`RaftTransport`] carries its bytes.
 
 mod admission;
+mod departures;
 mod disk;
 mod doubts;
 mod error;

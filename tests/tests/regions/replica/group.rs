@@ -176,6 +176,42 @@ async fn a_node_takes_the_seat_of_a_voter_that_stays_silent() {
     wait_until_caught_up(&back, &leader).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_learner_that_stays_silent_is_removed_and_may_return() {
+    let timing = RaftTiming {
+        replace_after: Duration::from_secs(2),
+        ..fast_timing()
+    };
+    let mut region = Region::of_three(timing).await;
+    let leader = region.leader().await;
+    let ask = async |id, name| {
+        let admitted = async {
+            while leader
+                .admit(id, raft_node(&node(name)), 3, TIMEOUT)
+                .await
+                .is_err()
+            {
+                tokio::task::yield_now().await;
+            }
+        };
+        within_timeout("the admission", admitted).await;
+    };
+    let (leaves, _) = join(&mut region, &leader, &node("d")).await;
+    let (stays, _extra) = join(&mut region, &leader, &node("e")).await;
+    ask(stays, "e").await;
+    ask(leaves, "d").await;
+    wait_for_status(&leader, "both", |it| it.learners.len() == 2).await;
+    region.stop(&node("d")).await;
+    let status = wait_for_status(&leader, "the removal", |it| it.learners.len() < 2).await;
+    assert!(status.learners.keys().eq([&stays]), "{status:?}");
+
+    leader.propose(vec![claim(1, "x")], TIMEOUT).await.unwrap();
+    let back = region.start(&node("d")).await;
+    ask(leaves, "d").await;
+    wait_until_caught_up(&back, &leader).await;
+    assert_eq!(acceptor(&back), acceptor(&leader));
+}
+
 /// Asks for a seat, and gives up as soon as the leader has begun to change the voters.
 async fn ask_and_give_up(leader: &Replica, id: RaftId, name: &NodeName, voters_max: usize) {
     let asks = async {
