@@ -1,4 +1,4 @@
-//! [`Backlog`]: predicts how long a new call would wait in a queue, and decides whether it may. Pure.
+//! [`Backlog`]: predicts how long a new call would wait, and decides whether it may. Pure code.
 //!
 //! ```text
 //!          the queue has stood               calls miss their deadlines

@@ -21,7 +21,7 @@ const ACTORS_MIN: usize = 100;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ActorBound {
     Configured(usize),
-    Unbounded,
+    MemoryIsAmple,
     /// The process had taken `percent` of its memory when this was set.
     ByMemory {
         actors: usize,
@@ -33,7 +33,7 @@ impl ActorBound {
     pub(super) fn actors(self) -> usize {
         match self {
             Self::Configured(actors) | Self::ByMemory { actors, .. } => actors,
-            Self::Unbounded => usize::MAX,
+            Self::MemoryIsAmple => usize::MAX,
         }
     }
 
@@ -47,8 +47,8 @@ impl ActorBound {
         let percent = memory.percent();
         let lowers_at = match self {
             Self::Configured(_) => return self,
-            _ if percent < AMPLE => return Self::Unbounded,
-            Self::Unbounded => SHORT,
+            _ if percent < AMPLE => return Self::MemoryIsAmple,
+            Self::MemoryIsAmple => SHORT,
             Self::ByMemory { percent, .. } => percent + GROWTH,
         };
         if percent < lowers_at {
@@ -71,7 +71,7 @@ mod tests {
 
     /// Starts actors of one size beside other data. Returns the peak percentage, and their number.
     fn crawl(other_percent: u64, actor_bytes: u64, starts: usize) -> (u64, usize) {
-        let (mut bound, mut running, mut used) = (ActorBound::Unbounded, 0, 0);
+        let (mut bound, mut running, mut used) = (ActorBound::MemoryIsAmple, 0, 0);
         for _ in 0..starts {
             used = used.max(LIMIT / 100 * other_percent + running as u64 * actor_bytes);
             bound = bound.reviewed(MemoryUse { used, limit: LIMIT }, running);
@@ -98,8 +98,8 @@ mod tests {
     #[test]
     fn a_bound_ends_when_the_memory_has_returned() {
         let at = |used| MemoryUse { used, limit: 100 };
-        let bound = ActorBound::Unbounded.reviewed(at(80), 1_000);
+        let bound = ActorBound::MemoryIsAmple.reviewed(at(80), 1_000);
         assert_eq!(bound.reviewed(at(75), 900).actors(), 900);
-        assert_eq!(bound.reviewed(at(60), 900), ActorBound::Unbounded);
+        assert_eq!(bound.reviewed(at(60), 900), ActorBound::MemoryIsAmple);
     }
 }

@@ -64,7 +64,7 @@ pub(super) struct NoRoom {
 impl RunningActors {
     pub(crate) fn new(actors_max: Option<usize>) -> Arc<Self> {
         Arc::new(Self(Mutex::new(State {
-            bound: actors_max.map_or(ActorBound::Unbounded, ActorBound::Configured),
+            bound: actors_max.map_or(ActorBound::MemoryIsAmple, ActorBound::Configured),
             gauge: MemoryGauge::default(),
             read_at: None,
             places: 0,
@@ -174,7 +174,7 @@ impl State {
             ActorBound::Configured(actors) => tracing::info!(
                 "this node runs the {actors} keyed actors of node.actors_max, and ends idle ones early"
             ),
-            ActorBound::Unbounded => {}
+            ActorBound::MemoryIsAmple => {}
         }
     }
 }

@@ -17,8 +17,8 @@ impl<A: Actor> ChildSpec<A> {
         self
     }
 
-    /// Keeps a keyed actor of `quorate-regions` running for its whole idle time, also on a node that
-    /// is short of memory. Use this for an actor with timers or unsaved state that must last.
+    /// Keeps a keyed actor of `quorate-regions` running for its whole idle time, also on a node
+    /// that is short of memory. Use this for an actor with timers or unsaved state that must last.
     ///
     /// Other keyed actors may end early there, as if their idle time were over. If none can, the
     /// calls to further keys wait.
