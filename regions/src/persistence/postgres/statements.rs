@@ -178,9 +178,12 @@ pub(super) const SKIP_LOST_TURNS: &str = "
     UPDATE quorate_shards SET epoch = $3, turn = $6 + 1
     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND turn < $6";
 
-/// Skips a shard whose row is locked, which would hold the other shards up.
+/// Skips a shard whose row is locked, and soon gives up at a locked record. Either would hold the
+/// other shards up. The setting ends with the transaction.
 pub(super) const SAVE_TOGETHER: &str = save!(
-    "SELECT shard FROM quorate_shards WHERE shard = ANY($1::text[]) FOR NO KEY UPDATE SKIP LOCKED"
+    "SELECT shard FROM quorate_shards WHERE shard = ANY($1::text[])
+       AND (SELECT set_config('lock_timeout', '100ms', true)) IS NOT NULL
+     FOR NO KEY UPDATE SKIP LOCKED"
 );
 
 pub(super) const SAVE_ALONE: &str = save!("SELECT shard FROM writes");

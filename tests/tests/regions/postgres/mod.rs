@@ -5,6 +5,7 @@ mod failing_methods;
 mod failures;
 mod isolation;
 mod json_view;
+mod locks;
 mod mistakes;
 mod outages;
 mod poolers;
