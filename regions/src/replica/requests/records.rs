@@ -30,6 +30,9 @@ const REQUEST_BYTES_MAX: usize = 2 * ENTRY_BYTES_MAX;
 const WAITING_BYTES_MAX: usize = 32 << 20;
 /// The most log entries with records that are under way.
 const IN_FLIGHT_MAX: usize = 2;
+/// The time for which writes gather behind an entry. Each entry costs each replica a sync, so a
+/// further one is under way only where voters are distant or slow.
+const GATHER_MAX: Duration = Duration::from_millis(10);
 /// The most reads that run or wait for a thread.
 const READS_MAX: usize = 4;
 /// How often the queue looks whether the disks have caught up.
@@ -181,6 +184,7 @@ impl RecordQueue {
 
 async fn submit_all(raft: Raft, server: Arc<RpcServer>, mut waiting: mpsc::Receiver<WaitingWrite>) {
     let (mut in_flight, mut next) = (JoinSet::new(), None);
+    let mut submitted_at = Instant::now();
     loop {
         if next.is_none() {
             let Some(first) = waiting.recv().await else {
@@ -188,6 +192,8 @@ async fn submit_all(raft: Raft, server: Arc<RpcServer>, mut waiting: mpsc::Recei
             };
             next = Some(first);
         }
+        let all_written = async { while in_flight.join_next().await.is_some() {} };
+        drop(timeout_at(submitted_at + GATHER_MAX, all_written).await);
         while in_flight.len() >= IN_FLIGHT_MAX {
             in_flight.join_next().await;
         }
@@ -211,6 +217,7 @@ async fn submit_all(raft: Raft, server: Arc<RpcServer>, mut waiting: mpsc::Recei
             batch.push(write);
             next = waiting.try_recv().ok();
         }
+        submitted_at = Instant::now();
         in_flight.spawn(erased(submit(raft.clone(), batch)));
     }
 }
