@@ -17,16 +17,17 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use quorate::host::{Mutex, StoreSlot, erased};
 use quorate::{ExitReason, Restart, StartError, System};
-use tokio::sync::{Notify, watch};
+use tokio::sync::Notify;
 
 use self::stopping::StopState;
 pub(super) use self::stopping::interrupted;
-use super::admission::{Caller, Phase, Started};
+use super::admission::{Caller, Life, Phase};
 use super::eviction::Place;
 use super::key_spec::KeySpec;
 use super::key_store::{DueTimes, KeyStore};
 use super::lease::ShardLease;
 use super::name::HostedName;
+use super::observed::Observed;
 use super::readers::ShardData;
 use super::shard::{KeyAddress, Opened};
 use crate::hosting::{AnyActorRef, START_MAX};
@@ -73,20 +74,25 @@ pub(super) struct StartPermit {
 #[derive(Clone)]
 pub(crate) struct Running {
     pub(super) actor: Arc<dyn AnyActorRef>,
-    /// `None` until the start has ended. Closed when another actor may start for this key.
-    started: Started,
+    life: Arc<Observed<Life>>,
     stop: Arc<StopState>,
-    due: watch::Receiver<Option<DueTimes>>,
+    store: Arc<KeyStore>,
+}
+
+/// Marks an actor as removed when its task ends, also with the runtime.
+struct Removal(Arc<Observed<Life>>);
+
+impl Drop for Removal {
+    fn drop(&mut self) {
+        self.0.change(|it| it.is_removed = true);
+    }
 }
 
 impl Running {
     /// Waits until the actor has started.
     pub(super) async fn started(&self) -> Result<(), StartError> {
-        let mut started = self.started.clone();
-        let started = started.wait_for(Option::is_some).await;
-        started.map_or(Err(StartError::SystemDown), |result| {
-            result.clone().unwrap_or(Ok(()))
-        })
+        let life = (self.life).wait_for(|it| it.started.is_some() || it.is_removed);
+        life.await.started.unwrap_or(Err(StartError::SystemDown))
     }
 
     /// Waits until the actor has ended and its supervisor does not restart it. Returns the reason,
@@ -108,17 +114,17 @@ impl Running {
     pub(super) async fn delivered(&self, now: WallTime) -> bool {
         let is_done =
             |due: &Option<DueTimes>| due.is_some_and(|it| it.wake_at.is_none_or(|at| at > now));
-        let mut due = self.due.clone();
+        let due = self.store.due();
         tokio::select! {
             _ = due.wait_for(is_done) => {}
             () = self.clone().removed() => {}
         }
-        is_done(&self.due.borrow())
+        is_done(&due.get())
     }
 
     /// Waits until the actor has ended and another one may start for its key.
-    pub(super) async fn removed(mut self) {
-        while self.started.changed().await.is_ok() {}
+    pub(super) async fn removed(self) {
+        self.life.wait_for(|it| it.is_removed).await;
     }
 }
 
@@ -219,12 +225,12 @@ impl ShardActors {
         let stop = StopState::new(spec.policy().shutdown);
         let may_be_evicted = spec.may_be_evicted();
         let (actor, starting) = spec.begin_spawn(&self.system, lease, Arc::clone(&store) as _)?;
-        let (report, started) = watch::channel(None);
+        let removal = Removal(Arc::default());
         let begun = Running {
             actor,
-            started,
+            life: Arc::clone(&removal.0),
             stop,
-            due: store.due(),
+            store: Arc::clone(&store),
         };
         entry.insert(begun.clone());
         drop(known);
@@ -247,7 +253,7 @@ impl ShardActors {
             }
             let problems = &actors.data.store.problems;
             problems.note_start(&key, &result);
-            report.send_replace(Some(result));
+            removal.0.change(|it| it.started = Some(result));
             let reason = actor.gone().await;
             drop(place);
             if has_started && is_restarted {
@@ -261,12 +267,13 @@ impl ShardActors {
             }
             store.release();
             // A start that always fails must not cause the next one at once.
-            if let Some(due) = store.due().borrow().filter(|_| has_started) {
+            if let Some(due) = store.due().get().filter(|_| has_started) {
                 actors.note_asleep(due);
             }
-            if store.due().borrow().is_some_and(|it| it.has_outbox) {
+            if store.due().get().is_some_and(|it| it.has_outbox) {
                 actors.deliver_outbox(&key);
             }
+            drop(removal);
         }));
         Ok(begun)
     }

@@ -12,16 +12,23 @@
 //! `actors/stopping.rs` sets these phases. Each can be followed by `Closed`, which is final.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::MutexGuard;
+use std::sync::{Arc, MutexGuard};
 
 use quorate::StartError;
 use quorate::host::Mutex;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::oneshot;
 
+use super::observed::Observed;
 use super::shard::Refused;
 
-/// The start of an actor. The channel closes when the actor has ended.
-pub(super) type Started = watch::Receiver<Option<Result<(), StartError>>>;
+/// The progress of one actor, from its start to its end.
+#[derive(Clone, Default)]
+pub(super) struct Life {
+    /// `None` until the start has ended.
+    pub(super) started: Option<Result<(), StartError>>,
+    /// Whether another actor may start for its key.
+    pub(super) is_removed: bool,
+}
 
 /// The origin of a request that may start an actor, the most urgent one first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,7 +67,7 @@ struct AdmissionState {
     /// The children that were stopped for the move. A message starts the child again.
     stopped_children: HashMap<String, oneshot::Sender<()>>,
     /// The actors that have overrun their time to stop. Some may have ended since.
-    blocking: BTreeMap<String, Started>,
+    blocking: BTreeMap<String, Arc<Observed<Life>>>,
     /// The moves that have stopped actors, and were given up then.
     given_up: u32,
 }
@@ -128,10 +135,8 @@ impl StartAdmission {
     }
 
     /// Lists a key among the [blocking ones](Self::blocking_keys) until this actor has ended.
-    pub(super) fn note_blocking(&self, key: &str, started: Started) {
-        self.live_blocking()
-            .blocking
-            .insert(key.to_owned(), started);
+    pub(super) fn note_blocking(&self, key: &str, life: Arc<Observed<Life>>) {
+        self.live_blocking().blocking.insert(key.to_owned(), life);
     }
 
     /// Returns the keys whose actor was told to stop, has overrun its time, and has not ended.
@@ -141,7 +146,7 @@ impl StartAdmission {
 
     fn live_blocking(&self) -> MutexGuard<'_, AdmissionState> {
         let mut state = self.0.lock();
-        state.blocking.retain(|_, it| it.has_changed().is_ok());
+        state.blocking.retain(|_, it| !it.get().is_removed);
         state
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate::host::{AdmissionQueue, Mutex, RestoreHold, RowStore, SlotKind, StoreSlot};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::oneshot;
 
 use crate::hosting::LeaseStore;
 use crate::lease::{STATE_BYTES_MAX, State};
@@ -14,6 +14,7 @@ use crate::mutations::Mutation;
 use crate::persistence::{LastRecord, RunningKey, ShardRecords, record_of, stored};
 use crate::records::{Record, WallTime};
 use crate::sharding::lease::KeyValidity;
+use crate::sharding::observed::Observed;
 
 /// The store of one actor, for all its incarnations.
 pub(crate) struct KeyStore {
@@ -31,7 +32,7 @@ struct Shared {
     queue: Arc<AdmissionQueue>,
     lifetime: Option<Duration>,
     loaded: Mutex<Loaded>,
-    due: watch::Sender<Option<DueTimes>>,
+    due: Observed<Option<DueTimes>>,
 }
 
 #[derive(Default)]
@@ -87,7 +88,7 @@ impl KeyStore {
             queue: Arc::clone(&shard.queue),
             lifetime,
             loaded: Mutex::default(),
-            due: watch::Sender::default(),
+            due: Observed::default(),
         });
         Self {
             shared,
@@ -98,9 +99,9 @@ impl KeyStore {
         }
     }
 
-    /// Follows the times of the last load or confirmed save; `None` before the first load.
-    pub(crate) fn due(&self) -> watch::Receiver<Option<DueTimes>> {
-        self.shared.due.subscribe()
+    /// Returns the times of the last load or confirmed save; `None` before the first load.
+    pub(super) fn due(&self) -> &Observed<Option<DueTimes>> {
+        &self.shared.due
     }
 
     pub(crate) fn set_first_slot(&self, slot: Option<StoreSlot>) {
@@ -129,7 +130,7 @@ impl Shared {
             .save_in_order(&self.key, record, self.lifetime, facts, ordered)
             .await?;
         slot.succeed();
-        self.due.send_replace(Some(due));
+        self.due.change(|it| *it = Some(due));
         Ok(())
     }
 }
@@ -150,7 +151,8 @@ impl StateStore for KeyStore {
             };
             slot.succeed();
             let record = found.record.unwrap_or_default();
-            own.due.send_replace(Some(DueTimes::of(&record)));
+            let due = DueTimes::of(&record);
+            own.due.change(|it| *it = Some(due));
             let state = record.state.map(stored);
             own.records.note_reminders(&own.key, state.as_ref());
             let mut loaded = own.loaded.lock();

@@ -8,6 +8,7 @@
 //! - `key_store`: takes the saves of one actor; `key_action` mends a key for an operator.
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
 //! - `eviction`: keeps the keyed actors of a node within their bound.
+//! - `observed`: a small value that tasks can wait for.
 //! - `readers`: keeps shards on nodes that can read them.
 //! - `shown_record`: a record as JSON, for an operator.
 //! - `caller`: refs and requests to the shards, from any node.
@@ -26,6 +27,7 @@ mod keyed;
 mod lease;
 mod limits;
 mod name;
+mod observed;
 mod readers;
 mod shard;
 mod shown_record;

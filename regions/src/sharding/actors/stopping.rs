@@ -289,7 +289,8 @@ impl ShardActors {
             && running.actor.id() == actor
         {
             running.stop.is_blocking.store(true, Ordering::Release);
-            self.admission().note_blocking(key, running.started.clone());
+            self.admission()
+                .note_blocking(key, Arc::clone(&running.life));
             let problems = &mut self.data.store.problems.table();
             problems.set(ActorProblem::Blocked, key, Some(String::new()));
         }
