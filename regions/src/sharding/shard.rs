@@ -58,6 +58,11 @@ pub(crate) trait HeldShard: RestoreTarget + 'static {
         false
     }
 
+    /// Returns whether starts have found no room for a while.
+    fn is_full(&self) -> bool {
+        false
+    }
+
     /// Stops a keyed actor, and deletes its record.
     fn forget(self: Arc<Self>, _key: String) -> Task<Result<(), Refused>> {
         let why = "the node that answers has a supervisor under this name, and no keyed actors";
@@ -406,7 +411,10 @@ impl Shard {
                     return reply.send(Opened::Moving);
                 }
             }
-            reply.send(open(held, key, slot).await);
+            match open(Arc::clone(&held), key, slot).await {
+                Opened::Moving if is_new_work && held.is_full() => refuse_as_busy(reply),
+                opened => reply.send(opened),
+            }
         });
     }
 

@@ -132,7 +132,7 @@ fn more_callers_than_actors_lose_no_call_and_no_save() {
 }
 
 #[test]
-fn a_key_waits_while_no_actor_can_be_evicted_and_the_status_says_so() {
+fn a_key_is_refused_while_no_actor_can_be_evicted_and_the_status_says_so() {
     Simulation::new().replays(0).run(async || {
         let (cluster, pages) = start().await?;
         for number in 1..ACTORS_MAX {
@@ -140,13 +140,29 @@ fn a_key_waits_while_no_actor_can_be_evicted_and_the_status_says_so() {
         }
         pages.get("waiting").wait(8).cast()?;
         sleep(100 * MS).await;
-        assert_eq!(pages.get("late").read().await, Err(CallError::Timeout));
+        assert_eq!(pages.get("late").read().await, Err(CallError::Busy));
+        sleep(2 * SECOND).await;
         let status = cluster.node("east", 0).cluster().status().await;
         let problems = status.ok_or("no status")?.problems();
         let is_named = |it: &String| it.contains("raise node.actors_max");
         assert!(problems.iter().any(is_named), "{problems:?}");
+        sleep(8 * SECOND).await;
         assert_eq!(pages.get("late").read().await, Ok(0));
         assert_eq!(RUNNING_MAX.get(), ACTORS_MAX);
+        Outcome::Ok(observer::check()?)
+    });
+}
+
+#[test]
+fn a_cast_starts_its_receiver_beyond_the_bound() {
+    Simulation::new().replays(0).run(async || {
+        let (_cluster, pages) = start().await?;
+        for number in 0..ACTORS_MAX {
+            pages.get(&format!("kept {number}")).read().await?;
+        }
+        pages.get("late").visit().cast()?;
+        sleep(5 * SECOND).await;
+        assert_eq!(pages.get("late").read().await, Ok(1));
         Outcome::Ok(observer::check()?)
     });
 }

@@ -10,8 +10,7 @@ use super::load::{arrive, burst};
 use super::{CAPACITY, MS, SECOND, distant_regions, one_node, one_node_with};
 use crate::{Outcome, observer, planted};
 
-/// The seconds in which a flood finds its level, and those in which that level is measured.
-const ONSET: u32 = 12;
+/// The seconds in which the level of a flood is measured.
 const STEADY: u32 = 6;
 
 /// The calls of a flood.
@@ -23,6 +22,9 @@ struct Flood {
     capacity: u32,
     factor: u32,
     has_idempotency_keys: bool,
+    /// The seconds in which the flood finds its level, and the longest call at that level.
+    onset: u32,
+    slowest: Duration,
 }
 
 impl Flood {
@@ -32,6 +34,8 @@ impl Flood {
         capacity: CAPACITY,
         factor: 3,
         has_idempotency_keys: false,
+        onset: 12,
+        slowest: Duration::from_secs(2),
     };
     const SINGLETON: Self = Self {
         cost: Cost::Mailbox,
@@ -61,13 +65,13 @@ impl Flood {
                 }
             }
         };
-        let bystander = arrive(5, ONSET + STEADY, |_| {
+        let bystander = arrive(5, self.onset + STEADY, |_| {
             let bystander = node.singleton(BYSTANDER);
             async move { bystander.ping().await.map(Ok) }
         });
         let flood = async {
             let rate = self.capacity * self.factor;
-            let onset = arrive(rate, ONSET, &mut call).await;
+            let onset = arrive(rate, self.onset, &mut call).await;
             (onset, arrive(rate, STEADY, &mut call).await)
         };
         let ((onset, steady), bystander) = tokio::join!(flood, bystander);
@@ -78,7 +82,7 @@ impl Flood {
         assert!(steady.failed.is_empty(), "a flood has failed: {steady:?}");
         let goal = self.capacity * STEADY * 8 / 10;
         assert!(steady.answered >= goal, "a flood has failed: {steady:?}");
-        assert!(steady.slowest < 2 * SECOND, "{steady:?}");
+        assert!(steady.slowest < self.slowest, "{steady:?}");
         let mut errors = onset.failed.keys();
         assert!(errors.all(|it| it == "Err(Timeout)"), "{onset:?}");
         after.assert_all_answered();
@@ -157,6 +161,8 @@ fn a_flood_of_saves_on_a_slow_disk_leaves_no_save_in_doubt() {
         cost: Cost::Store,
         keys: 10_000,
         capacity: 600,
+        onset: 20,
+        slowest: 4 * SECOND,
         ..Flood::KEYS
     };
     simulate(async || {
@@ -187,6 +193,21 @@ fn a_burst_that_fits_its_deadlines_is_answered() {
             let slow_burst = arrive(2 * CAPACITY, 4, call).await;
             slow_burst.await.assert_all_answered();
         }
+        Ok(())
+    });
+}
+
+#[test]
+fn patient_calls_to_new_keys_are_answered() {
+    simulate(async || {
+        let cluster = one_node().await?;
+        let call = |number| {
+            let actor = Flood::KEYS.actor(cluster.node("east", 0), number);
+            async move { actor.work(Cost::Processor).timeout(60 * SECOND).await }
+        };
+        let results = arrive(5 * CAPACITY, 4, call).await.await;
+        results.assert_all_answered();
+        assert!(results.slowest > 12 * SECOND, "{results:?}");
         Ok(())
     });
 }

@@ -23,6 +23,8 @@ use super::key_redirector::KeyRedirector;
 const OPEN_RETRY: Duration = Duration::from_millis(50);
 /// The least time for a request, so that even the most impatient calls teach their ref its actor.
 const OPEN_TIMEOUT_MIN: Duration = Duration::from_secs(1);
+/// The most time for a request. More patient calls ask again.
+const OPEN_TIMEOUT_MAX: Duration = Duration::from_mins(1);
 
 const OTHER_TYPE: &str = "the key's actor has another type on its node";
 
@@ -73,10 +75,18 @@ struct Demand {
 }
 
 impl Demand {
+    /// Returns whether a handler waits, which must not stay behind the starts of new calls.
+    fn has_begun(self) -> bool {
+        self.insists && self.is_for_actor
+    }
+
     fn timeout(self) -> Duration {
-        let deadline = self.deadline.filter(|_| !self.insists);
-        let left = deadline.map_or(OPEN_TIMEOUT, |it| it - Instant::now());
-        left.clamp(OPEN_TIMEOUT_MIN, OPEN_TIMEOUT)
+        let left = match self.deadline {
+            _ if self.has_begun() => Duration::ZERO,
+            Some(deadline) if !self.insists => deadline - Instant::now(),
+            _ => OPEN_TIMEOUT,
+        };
+        left.clamp(OPEN_TIMEOUT_MIN, OPEN_TIMEOUT_MAX)
     }
 }
 
@@ -154,11 +164,12 @@ impl KeyLookup {
     ) -> (Result<Opened, CallError>, Option<EarlyCalls>) {
         let (shard, key) = (&self.shard, || self.key.clone());
         let is_far = |holder: &NodeId| region_of(holder) != region_of(self.system.node());
-        let timeout = self.demand.lock().timeout();
+        let mut timeout = self.demand.lock().timeout();
         let ahead = redirector.open_key(&self.system, shard, (&self.key, timeout), is_far);
         // Longer than the holder's own limit, whose answer says what became of the early calls.
         let (opened, early_calls) = match tokio::time::timeout(2 * OPEN_TIMEOUT, ahead).await {
             Ok(Some((answer, early_calls))) => {
+                timeout = timeout.min(OPEN_TIMEOUT);
                 let opened = answer.map(Opened::from).ok_or(CallError::Busy);
                 (opened, Some(early_calls))
             }
@@ -168,7 +179,13 @@ impl KeyLookup {
         let demand = *self.demand.lock();
         match opened {
             Ok(Opened::Moving) if demand.is_for_actor => drop(early_calls),
+            Err(CallError::Timeout) if demand.has_begun() => drop(early_calls),
             Err(CallError::Busy) if demand.insists => drop(early_calls),
+            // A call that waits has more time than the holder knew.
+            Err(CallError::Busy) if demand.timeout() > timeout + OPEN_TIMEOUT_MIN => {
+                drop(early_calls);
+                return (shard.open(key()).timeout(demand.timeout()).await, None);
+            }
             _ => return (opened, early_calls),
         }
         // A holder of an older release does not know this message, and is asked again later.

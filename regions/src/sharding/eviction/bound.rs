@@ -8,7 +8,7 @@ use crate::os::memory::MemoryUse;
 
 /// The percentages of its memory at which a process gets a bound, and loses it.
 const SHORT: u64 = 80;
-const AMPLE: u64 = 70;
+const AMPLE: u64 = 75;
 /// From this percentage on, no actor starts beyond the bound.
 const CRITICAL: u64 = 90;
 /// The bound falls by a tenth each time that the process grows by so many percent.
@@ -45,20 +45,20 @@ impl ActorBound {
     /// Returns the bound for a process with this memory and so many actors.
     pub(super) fn reviewed(self, memory: MemoryUse, running: usize) -> Self {
         let percent = memory.percent();
-        let lowers_at = match self {
+        let actors = match self {
             Self::Configured(_) => return self,
             _ if percent < AMPLE => return Self::MemoryIsAmple,
-            Self::MemoryIsAmple => SHORT,
-            Self::ByMemory { percent, .. } => percent + GROWTH,
+            Self::MemoryIsAmple if percent < SHORT => return self,
+            // A peak has passed.
+            Self::ByMemory { actors, .. } if self.is_strict() && percent < CRITICAL => actors,
+            Self::ByMemory { percent: last, .. } if percent < last + GROWTH => return self,
+            _ => running.min(self.actors()) / 10 * 9,
         };
-        if percent < lowers_at {
-            return self;
-        }
         let least = match percent {
             ..CRITICAL => ACTORS_MIN.max((memory.limit / BYTES_AN_ACTOR) as usize),
             _ => ACTORS_MIN,
         };
-        let actors = least.max(running.min(self.actors()) / 10 * 9);
+        let actors = actors.max(least);
         Self::ByMemory { actors, percent }
     }
 }
@@ -93,6 +93,18 @@ mod tests {
     fn a_program_that_fits_keeps_all_its_actors() {
         assert_eq!(crawl(10, 6_000, 120_000).1, 120_000);
         assert_eq!(crawl(84, 6_000, 8_000).1, 8_000);
+    }
+
+    #[test]
+    fn a_peak_of_other_data_leaves_no_strict_bound_behind() {
+        let at = |percent| MemoryUse {
+            used: LIMIT / 100 * percent,
+            limit: LIMIT,
+        };
+        let bound = ActorBound::MemoryIsAmple.reviewed(at(92), 10);
+        assert!(bound.is_strict() && bound.actors() == ACTORS_MIN);
+        let bound = bound.reviewed(at(78), 10);
+        assert!(!bound.is_strict() && bound.actors() == 8_192, "{bound:?}");
     }
 
     #[test]

@@ -55,12 +55,6 @@ pub(super) struct Place {
     is_waiting: bool,
 }
 
-/// No actor could be evicted for a start.
-pub(super) struct NoRoom {
-    /// Whether that has been so for a while.
-    pub(super) lasts: bool,
-}
-
 impl RunningActors {
     pub(crate) fn new(actors_max: Option<usize>) -> Arc<Self> {
         Arc::new(Self(Mutex::new(State {
@@ -78,7 +72,7 @@ impl RunningActors {
     }
 
     /// Makes room for one more actor. A start that `insists` gets a place even if there is none.
-    pub(super) async fn make_room(self: &Arc<Self>, insists: bool) -> Result<Place, NoRoom> {
+    pub(super) async fn make_room(self: &Arc<Self>, insists: bool) -> Option<Place> {
         let (began, mut place) = (Instant::now(), self.wait_for_place());
         let is_full = || self.0.lock().is_full();
         let has_room = !is_full() || self.evict_one(began).await || !is_full();
@@ -89,12 +83,18 @@ impl RunningActors {
         if has_room {
             state.full_since = None;
         } else if !insists && state.bound.is_strict() {
-            let lasts = state.full_since.get_or_insert(began).elapsed() > 2 * EVICTION_TIME;
+            state.full_since.get_or_insert(began);
             drop(state);
-            return Err(NoRoom { lasts });
+            return None;
         }
         (state.waiting, place.is_waiting) = (state.waiting - 1, false);
-        Ok(place)
+        Some(place)
+    }
+
+    /// Returns whether no start has found room for a while.
+    pub(super) fn has_long_been_full(&self) -> bool {
+        let since = self.0.lock().full_since;
+        since.is_some_and(|it| it.elapsed() > 2 * EVICTION_TIME)
     }
 
     fn wait_for_place(self: &Arc<Self>) -> Place {

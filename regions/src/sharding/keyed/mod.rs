@@ -9,6 +9,7 @@ mod schedule;
 
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -36,6 +37,9 @@ use crate::report::ActorProblem;
 
 /// How long an actor lives without a message, if its spec does not say otherwise.
 const IDLE_DEFAULT: Duration = Duration::from_mins(10);
+/// The time for which a start keeps its slot while it waits for an eviction. The `#[stopped]` hook
+/// of that actor may wait for others of its name, which a full window would hold up (A5).
+const SLOT_KEPT: Duration = Duration::from_millis(20);
 
 /// Makes the spec of a key's actor.
 type MakeSpec = Arc<dyn Fn(&str) -> Box<dyn KeySpec> + Send + Sync>;
@@ -151,19 +155,26 @@ impl KeyedShard {
     async fn start(
         &self,
         key: &str,
-        slot: Option<StoreSlot>,
+        mut slot: Option<StoreSlot>,
     ) -> Result<Result<Running, StartError>, Opened> {
         let spec = self.spec(key).map_err(Opened::Failed)?;
-        let room = self.running.make_room(slot.is_none()).await;
-        let place = room.map(Some).map_err(|no_room| {
-            if no_room.lasts {
-                let problems = &self.data().store.problems;
-                problems.note_failure(ActorProblem::TooManyActors, key, String::new());
+        let mut room = pin!(self.running.make_room(slot.is_none()));
+        let place = match tokio::time::timeout(SLOT_KEPT, &mut room).await {
+            Ok(place) => place,
+            Err(_) => {
+                slot = None;
+                room.await
             }
-            // Callers of all releases ask again after this answer, until their deadlines.
-            Opened::Moving
-        })?;
-        Ok(self.actors.start(key, spec, StartPermit { slot, place }))
+        };
+        if place.is_some() {
+            return Ok(self.actors.start(key, spec, StartPermit { slot, place }));
+        }
+        if self.is_full() {
+            let problems = &self.data().store.problems;
+            problems.note_failure(ActorProblem::TooManyActors, key, String::new());
+        }
+        // Callers of all releases ask again after this answer.
+        Err(Opened::Moving)
     }
 
     /// Starts an actor whose reminder is due by `now`, and waits for the delivery. A running actor
@@ -305,6 +316,10 @@ impl HeldShard for KeyedShard {
 
     fn would_start(&self, key: &str) -> bool {
         !self.actors.has(key)
+    }
+
+    fn is_full(&self) -> bool {
+        self.running.has_long_been_full()
     }
 
     fn forget(self: Arc<Self>, key: String) -> Task<Result<(), Refused>> {

@@ -21,7 +21,7 @@ impl<A: Actor> ChildSpec<A> {
     /// that is short of memory. Use this for an actor with timers or unsaved state that must last.
     ///
     /// Other keyed actors may end early there, as if their idle time were over. If none can, the
-    /// calls to further keys wait.
+    /// calls to further keys fail with [`Busy`](crate::CallError::Busy).
     pub fn never_evict(mut self) -> Self {
         self.custom().may_be_evicted = false;
         self
