@@ -11,10 +11,10 @@
 //! in a message, if it is newer. Calls do not: that instance may still fail to start.
 
 mod early;
+mod shared_epoch;
 mod waiting;
 
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use tokio::sync::watch;
@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use self::early::Awake;
 pub use self::early::EarlyRedirector;
 pub(crate) use self::early::EarlyTarget;
+use self::shared_epoch::SharedEpoch;
 pub(crate) use self::waiting::{Locating, Waiter};
 use super::actor_ref::ActorRef;
 use super::held_casts::{CastLimits, HeldCasts};
@@ -45,7 +46,7 @@ pub(crate) struct RedirectTarget<A: Actor> {
     /// The instance that the sender of this ref knew. The ref has its id.
     pub(crate) sent_as: Option<RawRef<A>>,
     /// The epoch of the other ref of [`Redirector::move_with`].
-    moves_with: OnceLock<Arc<AtomicU64>>,
+    moves_with: OnceLock<Arc<SharedEpoch>>,
     /// See [`Redirector::hold_casts`].
     pub(crate) held_casts: OnceLock<Arc<HeldCasts<A>>>,
     /// See [`Redirector::choose_among_many`].
@@ -72,7 +73,7 @@ pub(crate) struct Located<A: Actor> {
     pub(crate) version: u64,
     pub(crate) epoch: u64,
     /// A copy of `epoch` for the refs that move with this one, which read it without a lock.
-    shared_epoch: Option<Arc<AtomicU64>>,
+    shared_epoch: Option<Arc<SharedEpoch>>,
     /// An instance from a message, for as long as it is a better guess than `raw`.
     heard: Option<(RawRef<A>, Rank)>,
     /// The location for calls while the actor's node is being asked, with its epoch.
@@ -193,8 +194,7 @@ impl<A: Actor> RedirectTarget<A> {
     }
 
     fn least_epoch(&self) -> u64 {
-        // Relaxed: the number is only compared, and guards no other memory.
-        (self.moves_with.get()).map_or(0, |it| it.load(Ordering::Relaxed))
+        self.moves_with.get().map_or(0, |it| it.get())
     }
 
     /// Returns the location for a call and its version, if the call need not
@@ -269,7 +269,7 @@ impl<A: Actor> Redirector<A> {
             }
             let (heard, own) = (located.heard.take(), Rank::of(raw, epoch));
             if let Some(shared) = &located.shared_epoch {
-                shared.store(epoch, Ordering::Relaxed);
+                shared.set(epoch);
             }
             *located = Located {
                 shared_epoch: located.shared_epoch.take(),
@@ -293,7 +293,7 @@ impl<A: Actor> Redirector<A> {
     pub fn move_with<B: Actor>(&self, other: &ActorRef<B>) {
         if let To::Redirected(target) = &ActorRef::raw(other).to {
             target.location.send_if_modified(|other| {
-                let share = || Arc::new(AtomicU64::new(other.epoch));
+                let share = || SharedEpoch::new(other.epoch);
                 let shared = other.shared_epoch.get_or_insert_with(share);
                 self.0.moves_with.get_or_init(|| Arc::clone(shared));
                 false

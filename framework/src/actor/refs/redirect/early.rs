@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use super::shared_epoch::SharedEpoch;
 use super::{Located, RedirectTarget, Redirector};
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::RawRef;
@@ -19,8 +20,6 @@ use crate::actor::request::node_link::RemoteActor;
 const AWAKE_MIN: Duration = Duration::from_millis(50);
 /// The time that a node has for an answer before the sender looks whether its lease has moved on.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
-/// The time between two such looks. An epoch that another ref shares wakes no task.
-const EPOCH_CHECK: Duration = Duration::from_millis(25);
 
 /// Tells whether an actor on another node may have ended by idleness.
 pub(super) struct Awake {
@@ -77,11 +76,13 @@ impl<A: Actor> RedirectTarget<A> {
     /// Completes when the lease has moved on after the first poll. A node that was lost without a
     /// word keeps its session for longer than its leases.
     pub(crate) async fn moved_on(&self) {
-        let newest = || self.location.borrow().epoch.max(self.least_epoch());
-        let known = newest();
+        let known = self.location.borrow().epoch.max(self.least_epoch());
         sleep(SILENCE_MIN).await;
-        while newest() <= known {
-            sleep(EPOCH_CHECK).await;
+        let mut locations = self.location.subscribe();
+        tokio::select! {
+            biased;
+            _ = locations.wait_for(|it| it.epoch > known) => {}
+            () = SharedEpoch::until_above(self.moves_with.get(), known) => {}
         }
     }
 }
