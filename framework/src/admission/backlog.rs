@@ -8,7 +8,8 @@
 //!           the queue is empty          hardly any has for a while
 //! ```
 //! - `Quiet` admits all calls. Only a standing queue shows how fast its server can be.
-//! - `Measured` refuses the calls that would miss their deadlines.
+//! - `Measured` refuses the calls that would miss their deadlines. A queue that keeps growing is
+//!   overloaded before that, or patient calls would gather by the hundred thousand.
 //! - `Overloaded` also shortens the queue to [`TARGET`], as CoDel does (RFC 8289). At the deadlines
 //!   of its calls, a standing queue would have no time to spare, and no higher throughput.
 
@@ -24,6 +25,12 @@ const TARGET: Duration = Duration::from_millis(500);
 const CALLS_A_MISS: u32 = 32;
 /// An overload ends after this time without one, and the time of a few departures.
 const CALM: Duration = Duration::from_secs(1);
+/// A queue grows if its wait rises by [`GROWTH_MIN`] in each such step.
+const GROWTH_STEP: Duration = Duration::from_secs(1);
+const GROWTH_MIN: Duration = Duration::from_millis(250);
+/// A burst may grow for this time, or for one part in so many of the time that its calls have.
+const BURST_TIME: Duration = Duration::from_secs(5);
+const BURST_DIVISOR: u32 = 6;
 
 /// The waiting time of one queue. The owner of the queue counts its length.
 #[derive(Debug, Default)]
@@ -33,13 +40,24 @@ pub(super) struct Backlog {
     /// The time between two departures in the last two periods.
     paces: [Option<Duration>; 2],
     tally: Option<Tally>,
+    growth: Option<Growth>,
     overload: Option<Overload>,
+}
+
+/// The queue has grown in each step from `since` to `seen_at`, when it had this length.
+#[derive(Clone, Copy, Debug)]
+struct Growth {
+    since: Instant,
+    seen_at: Instant,
+    length: usize,
 }
 
 /// The calls of one period.
 #[derive(Clone, Copy, Debug)]
 struct Tally {
     since: Instant,
+    /// The length of the queue at that time.
+    length: usize,
     offered: u32,
     missed: u32,
 }
@@ -54,7 +72,7 @@ struct Overload {
 impl Backlog {
     /// Returns whether a call may join behind `ahead` others. It has the time `left`.
     pub(super) fn admit(&mut self, now: Instant, ahead: usize, left: Duration) -> bool {
-        self.review(now, ahead);
+        self.review(now, ahead, left);
         let wait = self.wait(ahead);
         let is_admitted = ahead == 0
             || (wait + self.pace() <= left && self.overload.is_none_or(|it| wait <= it.wait_max));
@@ -109,10 +127,26 @@ impl Backlog {
         }
     }
 
+    /// Returns the time for which the queue has kept growing.
+    fn note_length(&mut self, now: Instant, length: usize) -> Duration {
+        let since = match self.growth {
+            Some(last) if now < last.seen_at + GROWTH_STEP => return last.seen_at - last.since,
+            Some(last) if self.wait(length.saturating_sub(last.length)) >= GROWTH_MIN => last.since,
+            _ => now,
+        };
+        self.growth = Some(Growth {
+            since,
+            seen_at: now,
+            length,
+        });
+        now - since
+    }
+
     /// Begins, tightens or ends an overload, at the end of a period.
-    fn review(&mut self, now: Instant, ahead: usize) {
+    fn review(&mut self, now: Instant, ahead: usize, left: Duration) {
         let fresh = Tally {
             since: now,
+            length: ahead,
             offered: 0,
             missed: 0,
         };
@@ -123,7 +157,10 @@ impl Backlog {
         }
         self.tally = Some(fresh);
         let calm = CALM + self.wait(4);
-        if tally.missed > tally.offered / CALLS_A_MISS && took < calm && ahead > 0 {
+        let has_grown_for = self.note_length(now, ahead);
+        let is_flooded =
+            ahead > tally.length && has_grown_for >= BURST_TIME.max(left / BURST_DIVISOR);
+        if (is_flooded || tally.missed > tally.offered / CALLS_A_MISS) && took < calm && ahead > 0 {
             let wait_max = self.overload.map_or(self.wait(ahead), |it| it.wait_max);
             self.overload = Some(Overload {
                 // Half as fast as the queue can shrink, so that half of its capacity stays open.
@@ -228,6 +265,24 @@ mod tests {
             assert_eq!(server.run(10_000, percent, 5 * SECOND).answered, 10_000);
             assert!(server.deadlines.len() <= 501, "{percent} %");
         }
+    }
+
+    #[test]
+    fn a_flood_of_patient_calls_is_refused_long_before_their_deadlines() {
+        let mut server = Server::new();
+        assert_eq!(server.run(5_000, 300, 30 * SECOND).refused, 0);
+        assert_eq!(server.run(25_000, 300, 30 * SECOND).answered, 25_000);
+        assert!(server.deadlines.len() <= 501, "{}", server.deadlines.len());
+    }
+
+    #[test]
+    fn a_long_queue_that_does_not_grow_is_no_flood() {
+        let mut server = Server::new();
+        let burst = server.run(1_000, 2_000, 30 * SECOND);
+        assert_eq!(
+            burst.refused + server.run(60_000, 100, 30 * SECOND).refused,
+            0
+        );
     }
 
     #[test]
