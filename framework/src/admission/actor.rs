@@ -62,10 +62,6 @@ impl MailboxLoad {
             messages_a_turn: time.messages_a_fair_turn(),
         }
     }
-
-    fn turns(self, further: u32) -> usize {
-        (self.messages + further).div_ceil(self.messages_a_turn) as usize
-    }
 }
 
 impl ActorAdmission {
@@ -95,14 +91,15 @@ impl ActorAdmission {
         } else if state.backlog.is_some() || self.queue.may_refuse() {
             let now = Instant::now();
             let is_admitted = (state.admit(now, load, deadline) || self.queue.refuse())
-                && (!self.queue.may_refuse() || self.queue.admit(now, load.turns(1) - 1, deadline));
+                && (!self.queue.may_refuse()
+                    || self.queue.admit(now, self.turns(load, 1) - 1, deadline));
             if !is_admitted {
                 return false;
             }
         }
         if let Phase::Waiting { turns, .. } = &mut state.phase {
-            let before = std::mem::replace(turns, load.turns(1));
-            self.recount(&mut state, (before, load.turns(1)));
+            let before = std::mem::replace(turns, self.turns(load, 1));
+            self.recount(&mut state, (before, self.turns(load, 1)));
         }
         true
     }
@@ -116,17 +113,22 @@ impl ActorAdmission {
         cell: &dyn Fn() -> Arc<dyn Schedulable>,
     ) -> bool {
         let mut state = self.state.lock();
+        let waited = state.last_turn.0;
         let departures = state.note_turn(load.messages, begun);
         match state.phase {
             Phase::Waiting { .. } => return false,
             // A hook that comes before the message must not use the release up.
             Phase::Released if departures == 0 && load.messages > 0 => return true,
-            Phase::Released | Phase::Running => state.phase = Phase::Running,
+            Phase::Released if (1..waited).contains(&departures) => {
+                self.queue.note_turn(departures)
+            }
+            Phase::Released | Phase::Running => {}
         }
+        state.phase = Phase::Running;
         if load.messages == 0 || !self.queue.must_wait() {
             return true;
         }
-        let (cell, turns) = (Arc::downgrade(&cell()), load.turns(0));
+        let (cell, turns) = (Arc::downgrade(&cell()), self.turns(load, 0));
         state.phase = Phase::Waiting { cell, turns };
         self.recount(&mut state, (0, turns));
         false
@@ -161,6 +163,12 @@ impl ActorAdmission {
         state.phase = Phase::Released;
         drop(state);
         cell?.wake_here()
+    }
+
+    /// Returns the turns that the messages of a mailbox need, with so many further ones.
+    fn turns(&self, load: MailboxLoad, further: u32) -> usize {
+        let a_turn = load.messages_a_turn.min(self.queue.messages_a_turn());
+        (load.messages + further).div_ceil(a_turn) as usize
     }
 
     /// Tells the queue of a wait, and takes a place there unless this actor has one.

@@ -9,7 +9,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
@@ -31,6 +31,9 @@ pub struct AdmissionQueue {
     /// Hints that spare the lock: whether new work must wait, and whether a call may be refused.
     must_wait: AtomicBool,
     may_refuse: AtomicBool,
+    /// The messages of the last turn that has left some behind, while a queue stands. A handler
+    /// that awaits ends its turn, however little processor time it takes.
+    messages_a_turn: AtomicU32,
     used: AtomicU64,
     refused: AtomicU64,
 }
@@ -93,6 +96,7 @@ impl AdmissionQueue {
             }),
             must_wait: AtomicBool::new(false),
             may_refuse: AtomicBool::new(false),
+            messages_a_turn: AtomicU32::new(u32::MAX),
             used: AtomicU64::new(0),
             refused: AtomicU64::new(0),
         }
@@ -159,6 +163,15 @@ impl AdmissionQueue {
         ActorMutation::AdmitsAll.is_planted()
     }
 
+    pub(super) fn messages_a_turn(&self) -> u32 {
+        self.messages_a_turn.load(Ordering::Relaxed)
+    }
+
+    /// Notes a turn that has taken so many messages, and not all that waited.
+    pub(super) fn note_turn(&self, messages: u32) {
+        self.messages_a_turn.store(messages, Ordering::Relaxed);
+    }
+
     pub(super) fn note_expiry(&self) {
         if self.may_refuse() {
             self.state.lock().backlog.note_expiry();
@@ -201,6 +214,9 @@ impl AdmissionQueue {
         }
         let may_refuse = !is_empty || state.backlog.is_overloaded();
         self.may_refuse.store(may_refuse, Ordering::Relaxed);
+        if !may_refuse {
+            self.note_turn(u32::MAX);
+        }
         (self.must_wait).store(!is_empty || is_full, Ordering::Relaxed);
         let has_work = !is_full && state.waiters.iter().any(|it| !it.is_empty());
         match (std::mem::replace(&mut state.is_listed, has_work), has_work) {
