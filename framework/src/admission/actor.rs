@@ -120,7 +120,7 @@ impl ActorAdmission {
             // A hook that comes before the message must not use the release up.
             Phase::Released if departures == 0 && load.messages > 0 => return true,
             Phase::Released if (1..waited).contains(&departures) => {
-                self.queue.note_turn(departures)
+                self.queue.note_turn(departures);
             }
             Phase::Released | Phase::Running => {}
         }

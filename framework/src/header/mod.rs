@@ -122,13 +122,13 @@ struct HeldLease {
 }
 
 impl HeldLease {
-    fn new(lease: Lease, highest: Arc<FencingTable>) -> Box<Self> {
-        Box::new(Self {
+    fn new(lease: Lease, highest: Arc<FencingTable>) -> Self {
+        Self {
             admission: lease.admission.clone().map(ActorAdmission::new),
             lease,
             highest,
             is_busy: AtomicBool::new(false),
-        })
+        }
     }
 }
 
@@ -154,7 +154,7 @@ impl Header {
     ) -> Self {
         crate::metrics::register(actor_type);
         let (id, label) = (ActorId::next(), label.map(Box::new));
-        let lease = lease.map(|(lease, highest)| HeldLease::new(lease, highest));
+        let lease = lease.map(|(lease, highest)| Box::new(HeldLease::new(lease, highest)));
         Self {
             id,
             actor_type,

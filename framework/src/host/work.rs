@@ -42,9 +42,10 @@ pub fn open_work_deadline<A: Actor>(actor: &ActorRef<A>) -> Option<Instant> {
 /// Sets whether a local actor with `stop_after_idle` ends as soon as it has nothing to do.
 pub fn set_evicted<A: Actor>(actor: &ActorRef<A>, is_evicted: bool) {
     if let To::Local(cell) = &ActorRef::raw(actor).to {
-        (cell.header).set_eviction(match is_evicted {
-            true => Eviction::WhenIdle,
-            false => Eviction::Never,
+        (cell.header).set_eviction(if is_evicted {
+            Eviction::WhenIdle
+        } else {
+            Eviction::Never
         });
         if is_evicted {
             cell.notify();

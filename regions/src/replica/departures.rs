@@ -51,7 +51,9 @@ pub(super) async fn remove_silent_learners(raft: Raft, formats: Arc<Formats>, ti
         let removal = raft.change_membership_if(change, false, [is_unchanged]);
         // After a failure, the next look finds the same learners.
         let is_removed = matches!(timeout(after, removal).await, Ok(Ok(_)));
-        silent.iter().for_each(|id| formats.forget(*id));
+        for id in &silent {
+            formats.forget(*id);
+        }
         if is_removed {
             let names = silent.iter().filter_map(|id| group.get_node(id));
             let nodes: Vec<_> = names.map(|it| it.name.as_str()).collect();

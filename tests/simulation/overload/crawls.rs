@@ -73,9 +73,12 @@ async fn start() -> Result<(TestCluster, KeyedActors<Page>), SimulationError> {
         &[("east", 1)],
         |config| config.set("node.actors_max", i64::from(ACTORS_MAX)),
         |node| {
-            node.keyed(PAGES, |key| match key.starts_with("kept") {
-                true => Page::spec().never_evict(),
-                false => Page::spec(),
+            node.keyed(PAGES, |key| {
+                if key.starts_with("kept") {
+                    Page::spec().never_evict()
+                } else {
+                    Page::spec()
+                }
             })
         },
     )

@@ -108,7 +108,7 @@ impl Flood {
         self.check(one_node().await?.node("east", 0)).await
     }
 
-    async fn from_afar(self) -> Outcome {
+    async fn through_another_region(self) -> Outcome {
         let cluster = distant_regions(&["east"]).await?;
         self.check(cluster.node("west", 0)).await
     }
@@ -150,8 +150,8 @@ fn retries_do_not_add_to_a_flood() {
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
 fn a_flood_from_another_region_is_refused_too() {
-    simulate(async || Flood::KEYS.from_afar().await);
-    simulate(async || Flood::SINGLETON.from_afar().await);
+    simulate(async || Flood::KEYS.through_another_region().await);
+    simulate(async || Flood::SINGLETON.through_another_region().await);
 }
 
 #[test]

@@ -49,7 +49,7 @@ async fn spares_accepted_work(cluster: &TestCluster, node: &TestNode) -> Outcome
         }
         let mut casts = noted(cluster, 30).await;
         casts.sort_by_key(|it| it / 10);
-        assert_eq!(casts, Vec::from_iter(0..30));
+        assert_eq!(casts, (0..30).collect::<Vec<_>>());
 
         for number in [0, 3, 6] {
             let to = [new("called", number), new("sent to", number)];
@@ -58,7 +58,7 @@ async fn spares_accepted_work(cluster: &TestCluster, node: &TestNode) -> Outcome
         }
         let mut numbers = noted(cluster, 9).await;
         numbers.sort_unstable();
-        assert_eq!(numbers, Vec::from_iter(0..9));
+        assert_eq!(numbers, (0..9).collect::<Vec<_>>());
         Ok(())
     })
     .await

@@ -49,9 +49,10 @@ impl EvictionOrder {
     /// Looks at the next actor. If it should end, it leaves the order and is returned.
     pub(super) fn look_at_next(&mut self, now: Instant) -> Option<Arc<dyn AnyActorRef>> {
         let is_new = self.probation.len() * ACTORS_A_NEW_ONE >= self.len();
-        let mut entry = match is_new {
-            true => self.probation.pop_front()?,
-            false => self.proven.pop_front()?,
+        let mut entry = if is_new {
+            self.probation.pop_front()?
+        } else {
+            self.proven.pop_front()?
         };
         let actor = entry.actor.upgrade()?;
         let messages = actor.messages_of_idle();

@@ -159,12 +159,11 @@ impl KeyedShard {
     ) -> Result<Result<Running, StartError>, Opened> {
         let spec = self.spec(key).map_err(Opened::Failed)?;
         let mut room = pin!(self.running.make_room(slot.is_none()));
-        let place = match tokio::time::timeout(SLOT_KEPT, &mut room).await {
-            Ok(place) => place,
-            Err(_) => {
-                slot = None;
-                room.await
-            }
+        let place = if let Ok(place) = tokio::time::timeout(SLOT_KEPT, &mut room).await {
+            place
+        } else {
+            slot = None;
+            room.await
         };
         if place.is_some() {
             return Ok(self.actors.start(key, spec, StartPermit { slot, place }));
