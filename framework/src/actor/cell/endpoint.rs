@@ -34,7 +34,9 @@ impl<A: Actor> ActorCell<A> {
         if method.shape != head.shape {
             return Err(self.refuse_shape(method));
         }
-        if deadline.is_some_and(|it| !self.admits(head.token, it)) {
+        if let Some(deadline) = deadline
+            && !self.admits(head.token, deadline)
+        {
             return Err(Refusal::Busy);
         }
         self.check_room(has_room).map(|()| method)

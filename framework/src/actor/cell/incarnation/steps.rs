@@ -55,7 +55,7 @@ impl<A: Actor> Runner<'_, A> {
     #[inline(never)]
     pub(super) fn check_admission(&self, cx: &ActorContext<A>, left: u32) -> Option<u32> {
         let finishes = left == 0 || cx.has_asked() || self.end_signal().is_some();
-        let Some(admission) = self.header.admission().filter(|_| !finishes) else {
+        let (Some(admission), false) = (self.header.admission(), finishes) else {
             return Some(left);
         };
         let (load, cell) = (self.cell.load(), || Arc::clone(&self.cell.arc()) as _);
