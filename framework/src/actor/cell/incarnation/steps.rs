@@ -50,19 +50,21 @@ impl<A: Actor> Runner<'_, A> {
         }
     }
 
-    /// Returns how many of the messages that are `left` in this turn may be taken. `None` while
-    /// they wait for their [admission](crate::admission).
+    /// Limits the messages that are `left` in this turn. Returns false while they wait for their
+    /// [admission](crate::admission).
+    #[cold]
     #[inline(never)]
-    pub(super) fn check_admission(&self, cx: &ActorContext<A>, left: u32) -> Option<u32> {
-        let finishes = left == 0 || cx.has_asked() || self.end_signal().is_some();
+    pub(super) fn check_admission(&self, cx: &ActorContext<A>, left: &mut u32) -> bool {
+        let finishes = *left == 0 || cx.has_asked() || self.end_signal().is_some();
         let (Some(admission), false) = (self.header.admission(), finishes) else {
-            return Some(left);
+            return true;
         };
         let (load, cell) = (self.cell.load(), || Arc::clone(&self.cell.arc()) as _);
-        if admission.may_take(load, cx.sampler.begun(), &cell) {
-            return Some(left.min(load.messages_a_turn));
+        let may_take = admission.may_take(load, cx.sampler.begun(), &cell);
+        if may_take {
+            *left = load.messages_a_turn.min(*left);
         }
-        None
+        may_take
     }
 
     /// Takes the steps 3 and 4. Returns whether the actor stops, and waits for its open work.
