@@ -27,12 +27,23 @@ impl FormatVersion {
     pub(crate) const CHANGES: Self = Self(3);
     /// The version that has brought operations on many records, and with them the rows of tables.
     pub(crate) const PAGES: Self = Self(4);
+    /// The version that has brought replicas without records.
+    pub(crate) const THIN_REPLICAS: Self = Self(5);
     /// The newest version of a published build.
-    const NEWEST: Self = Self::PAGES;
+    const NEWEST: Self = Self::THIN_REPLICAS;
 
     /// Returns the newest version that this build reads and writes.
     pub fn newest() -> Self {
         Self(Self::NEWEST.0 + later_versions())
+    }
+
+    /// Returns the newest version to which a region changes by itself. A later one is written only
+    /// once it is needed, so that other regions can still go back to an earlier release.
+    pub(crate) fn automatic() -> Self {
+        match later_versions() {
+            0 => Self::PAGES,
+            _ => Self::newest(),
+        }
     }
 
     /// Returns the version after that of a published build, for tests.

@@ -207,6 +207,10 @@ pub enum Mutation {
     RepairsSavedKeys,
     /// Any region that settles takes the row of one region for proven (breaks K4).
     TrustsOneRegion,
+    /// A replica without records becomes a voter (breaks K19).
+    ThinReplicaVotes,
+    /// A replica with records takes the messages for one without (breaks K19).
+    TakesThinMessages,
     /// A backup snapshot keeps no old records (breaks B2).
     SnapshotLosesRecords,
     /// A backup snapshot keeps no old rows (breaks B2).

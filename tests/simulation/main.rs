@@ -11,6 +11,7 @@
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `overload`: more calls than a node can answer.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
+//! - `thin_replicas`: nodes without records.
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
 //! - `world`: the promises of `Simulation` itself.
@@ -34,6 +35,7 @@ mod planted;
 mod settling;
 mod sweeps;
 mod table_model;
+mod thin_replicas;
 mod workload;
 mod world;
 

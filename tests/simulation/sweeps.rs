@@ -133,10 +133,12 @@ pub(crate) async fn faults() -> Outcome {
         &[1][..],
         &[3],
         &[4],
+        &[5],
         &[1, 1, 1],
         &[1, 1, 1],
         &[1, 1, 1],
         &[2, 1, 1],
+        &[2, 2, 1],
         &[3, 1, 1],
         &[3, 3, 3],
     ]);
@@ -195,7 +197,7 @@ pub(crate) async fn restored_region() -> Outcome {
 /// One region grows to three, and is then removed.
 pub(crate) async fn changing_regions() -> Outcome {
     let program = one_of(&[Program::Keys, Program::Children]);
-    let mut cluster = start(&[one_of(&[1, 1, 3])], program).await?;
+    let mut cluster = start(&[one_of(&[1, 1, 2, 3])], program).await?;
     cluster.prepare_regions(&[("south", 1), ("west", 1)])?;
     set_distances(&cluster, &REGIONS);
     let workload = Workload::new(&cluster, program);
@@ -230,15 +232,16 @@ pub(crate) async fn start(
     program: Program,
 ) -> Result<TestCluster, TestClusterError> {
     let (names, drift) = (&REGIONS[..sizes.len()], one_of(&[1_000, 50_000]));
+    let (actors_max, records) = (one_of(&[6, 1_000]), one_of(&[true, false]));
     note(format_args!(
-        "starts regions of {sizes:?} nodes with {program:?}"
+        "starts regions of {sizes:?} nodes with {program:?}; further nodes have records: {records}"
     ));
-    let actors_max = one_of(&[6, 1_000]);
     let configure = |config: ConfigBuilder| {
         let config = config
             .set("timings.clock_drift_ppm", drift)
             .set("timings.lease_max", "3s")
-            .set("node.actors_max", actors_max);
+            .set("node.actors_max", actors_max)
+            .set("node.records", records);
         if program != Program::PlacedKeys {
             return config;
         }

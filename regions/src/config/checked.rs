@@ -76,6 +76,7 @@ impl PartialEq for Config {
             && self.paused() == other.paused()
             && self.retired() == other.retired()
             && self.actors_max() == other.actors_max()
+            && self.keeps_records() == other.keeps_records()
     }
 }
 

@@ -81,10 +81,13 @@ section! {
 section! {
     /// `[node]`.
     ///
-    /// The key `paused` has no field. It lists the names whose data the node holds for a restore
-    /// without running their actors, or `"*"` for all names. Nor has `retired`, which lists the
-    /// names that may have stored data although no node registers them. Nor has `actors_max`, the
-    /// most keyed actors that the node runs. Without that key, its memory decides.
+    /// These keys have no field:
+    ///
+    /// - `paused` lists the names whose data the node holds for a restore without running their
+    ///   actors, or `"*"` for all names.
+    /// - `retired` lists the names that may have stored data although no node registers them.
+    /// - `actors_max` is the most keyed actors that the node runs. Without it, memory decides.
+    /// - With `records = false`, the node keeps no copy of its region's records, and never votes.
     pub struct NodeConfig from NodeKeys in "[node]" {
         /// A name that is unique in the region. The default is this machine's host name up to its
         /// first dot, a hyphen, and the port of `listen`, as in `web3-7400`. A node that keeps its
@@ -107,6 +110,7 @@ section! {
         paused: Vec<String> = { name_patterns, optional, example ["*"] },
         retired: Vec<String> = { name_patterns, optional, example ["baskets"] },
         actors_max: Option<u32> = { count in 1..=1_000_000_000, optional, example 100000 },
+        records: bool = { boolean, default true, example false },
     }
 }
 

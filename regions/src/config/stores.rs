@@ -50,6 +50,8 @@ pub(super) struct LaterSettings {
     pub(super) retired: Vec<String>,
     /// `actors_max` of `[node]`.
     pub(super) actors_max: Option<u32>,
+    /// `records` of `[node]`.
+    pub(super) keeps_records: bool,
 }
 
 pub(super) static UNSET: LaterSettings = LaterSettings {
@@ -65,6 +67,7 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
     paused: Vec::new(),
     retired: Vec::new(),
     actors_max: None,
+    keeps_records: true,
 };
 
 impl Config {
@@ -115,6 +118,11 @@ impl Config {
     /// Returns the key `actors_max`.
     pub(crate) fn actors_max(&self) -> Option<usize> {
         self.later().actors_max.map(|it| it as usize)
+    }
+
+    /// Returns the key `records`.
+    pub(crate) fn keeps_records(&self) -> bool {
+        self.later().keeps_records
     }
 
     /// Returns the key `retired`.

@@ -44,6 +44,8 @@ use super::settling::RegionSettling;
 pub(crate) struct ControllerSettings {
     pub(crate) node: RaftNode,
     pub(crate) formation: FormationSettings,
+    /// False for a node with a thin replica, which never forms its region (K19).
+    pub(crate) keeps_records: bool,
     /// See [`Formation::set_dual_stack`].
     pub(crate) is_dual_stack: bool,
     /// The longest election timeout of the region's Raft group.
@@ -93,7 +95,7 @@ impl RegionController {
             settling: RegionSettling::default(),
             repair: None,
             ready: None,
-            forms_if_lacking: !settings.formation.may_form,
+            forms_if_lacking: !settings.formation.may_form && settings.keeps_records,
             is_replaced: false,
             silent_regions: BTreeMap::new(),
             reports: BTreeMap::new(),
@@ -120,6 +122,9 @@ impl RegionController {
                 Ok(status) => formation.handle_response(now, &contact, seq, status),
                 Err(reason) => formation.handle_no_response(now, &contact, seq, reason),
             },
+            ControllerEvent::Abstained(contact, seq) => {
+                formation.handle_abstention(now, &contact, seq);
+            }
             ControllerEvent::Joined(raft_group, id) => match &mut self.repair {
                 // The leader refuses a node's second replica while the first has answered lately.
                 Some(it) => it.handle_id(now.after(self.settings.election_max), raft_group, id),

@@ -62,6 +62,8 @@ pub(crate) enum ControllerEvent {
         seq: FormationSeq,
         status: Result<NodeStatus, NoAnswer>,
     },
+    /// A contact has answered a formation request as a node without records and without a group.
+    Abstained(String, FormationSeq),
     /// The leader of an existing Raft group gave this node a replica id.
     Joined(RaftGroupId, RaftId),
     /// The state of another region, or the reason why none of its nodes has said it.

@@ -25,6 +25,8 @@ struct Response {
     newest: Option<(FormationSeq, Time, NodeStatus)>,
     /// The reason why the last request was not answered.
     failure: Option<NoAnswer>,
+    /// Whether the stranger is a node without records, which is no mistake in the discovery.
+    abstains: bool,
 }
 
 impl Response {
@@ -69,6 +71,7 @@ impl ContactTable {
             *response = Response {
                 newest: Some((seq, now, status)),
                 failure: None,
+                abstains: false,
             };
         }
         news
@@ -82,6 +85,7 @@ impl ContactTable {
         contact: &str,
         seq: FormationSeq,
         failure: NoAnswer,
+        abstains: bool,
     ) {
         let Some(response) = self.responses.get_mut(contact) else {
             return;
@@ -91,7 +95,7 @@ impl ContactTable {
             return;
         }
         let was_stranger = response.is_stranger();
-        response.failure = Some(failure);
+        (response.failure, response.abstains) = (Some(failure), abstains);
         if response.is_stranger() {
             response.newest = None;
         }
@@ -137,7 +141,7 @@ impl ContactTable {
             let Some(NoAnswer::Stranger(reason)) = &response.failure else {
                 return None;
             };
-            Some(FormationProblem::Stranger {
+            (!response.abstains).then(|| FormationProblem::Stranger {
                 contact: contact.clone(),
                 reason: reason.clone(),
             })

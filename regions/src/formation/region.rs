@@ -139,7 +139,16 @@ impl Formation {
         seq: FormationSeq,
         reason: NoAnswer,
     ) {
-        self.contacts.record_failure(now, contact, seq, reason);
+        self.contacts
+            .record_failure(now, contact, seq, reason, false);
+        self.advance(now);
+    }
+
+    /// Handles the answer of a node without records, which is not counted among the contacts.
+    pub(crate) fn handle_abstention(&mut self, now: Time, contact: &str, seq: FormationSeq) {
+        let reason = NoAnswer::Stranger("it keeps no records, and cannot vote".to_owned());
+        self.contacts
+            .record_failure(now, contact, seq, reason, true);
         self.advance(now);
     }
 

@@ -39,6 +39,19 @@ impl Formation {
         format!("{what}. {}", self.contact_states())
     }
 
+    /// Says what keeps a node without records from belonging to its region.
+    pub(crate) fn missing_without_records(&self, now: Time) -> String {
+        let what = match self.contacts.groups(self.oldest(now)).next() {
+            Some(_) => {
+                "its leader has not admitted this node yet; with `records = false`, all other nodes of the region need Quorate 0.1.3, and its voters must answer"
+            }
+            None => {
+                "no node that belongs to it answers, and this node cannot form it, because it has `records = false`; start the voters"
+            }
+        };
+        format!("{what}. {}", self.contact_states())
+    }
+
     /// Lists the contacts, each with the reason why it does not answer.
     pub fn contact_states(&self) -> String {
         let states: Vec<_> = self

@@ -316,6 +316,8 @@ impl FromStr for ResourceId {
 ///
 /// Each log index is committed once, so no id is assigned twice or equals that of an initial voter.
 const ASSIGNED_ABOVE: u64 = 1 << 32;
+/// The bit in the id of a thin replica. No log index reaches it.
+const THIN: u64 = 1 << 62;
 
 /// Id of a replica in its Raft group. It is never used again (L22).
 ///
@@ -335,6 +337,15 @@ impl RaftId {
     pub(crate) const fn assigned(index: u64) -> Self {
         Self(ASSIGNED_ABOVE + index)
     }
+
+    /// Returns this id for a *thin* replica, which gets no records and never votes (K19).
+    pub(crate) const fn thin(self) -> Self {
+        Self(self.0 | THIN)
+    }
+
+    pub(crate) const fn is_thin(self) -> bool {
+        self.0 & THIN != 0
+    }
 }
 
 impl From<u64> for RaftId {
@@ -345,7 +356,8 @@ impl From<u64> for RaftId {
 
 impl fmt::Display for RaftId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0.checked_sub(ASSIGNED_ABOVE) {
+        match (self.0 & !THIN).checked_sub(ASSIGNED_ABOVE) {
+            Some(index) if self.is_thin() => write!(f, "thin+{index}"),
             Some(index) => write!(f, "r+{index}"),
             None => write!(f, "r{}", self.0),
         }

@@ -115,7 +115,7 @@ pub enum JoinError {
     Timing(TimingError),
     /// An internal thread has ended because of a bug. The log has its panic.
     Stopped,
-    /// The configuration was built by hand and has this mistake.
+    /// The configuration does not fit the data directory, or was built by hand with a mistake.
     Config(&'static str),
     /// An actor of [`ClusterBuilder::spawn`](crate::ClusterBuilder::spawn) did not start.
     Actor(quorate::StartError),

@@ -9,12 +9,14 @@ use openraft::errors::{ClientWriteError, RaftError};
 use openraft::metrics::RaftServerMetrics;
 use openraft::{ChangeMembers, Instant, Precondition, ServerState};
 
+use crate::format::FormatVersion;
 use crate::id::{RaftId, RaftNode};
 use crate::lease::{VoterRow, majority};
 
 use super::error::RaftGroupError;
 use super::handle::{Replica, ReplicaInner, stop_cause};
 use super::raft::{Raft, Types, quietly};
+use super::requests::change_format;
 use super::status::Role;
 use super::voters::{self, VoterChange};
 
@@ -46,6 +48,22 @@ impl Replica {
             return Err(RaftGroupError::Busy);
         }
         Ok(RaftId::assigned(written.log_id.index))
+    }
+
+    /// As [`assign_id`](Self::assign_id), for a thin replica. Returns `None` while a node of the
+    /// region has a release that would take such a replica for a complete one.
+    ///
+    /// The entry of the id is in format 5, so no such node can be elected afterwards (K19).
+    pub(crate) async fn assign_thin_id(
+        &self,
+        timeout: Duration,
+    ) -> Result<Option<RaftId>, RaftGroupError> {
+        let needed = FormatVersion::THIN_REPLICAS;
+        change_format(&self.inner.raft, self.inner.writer.formats(), needed);
+        if self.format_version() < needed {
+            return Ok(None);
+        }
+        Ok(Some(self.assign_id(timeout).await?.thin()))
     }
 
     /// Makes the replica `id` a learner. Once it has caught up, makes it a voter if the group has
@@ -140,7 +158,7 @@ impl Replica {
         let mut metrics = self.inner.raft.metrics();
         let applied = metrics.borrow_watched().last_applied;
         let pace = &self.inner.network.pace;
-        pace.hurry(applied.map_or(0, |last| last.index));
+        pace.hurry(id, applied.map_or(0, |last| last.index));
         loop {
             let matched = metrics.borrow_watched().replication.clone();
             let matched = matched.ok_or(RaftGroupError::NotLeader(None))?;
@@ -189,6 +207,19 @@ impl Replica {
         let replace_after = self.inner.timing.replace_after;
         let is_long = leads_since.is_some_and(|(_, since)| now - since >= replace_after);
         is_long.then(|| self.answered_within(replace_after))
+    }
+
+    /// Returns a problem if this leader misses a voter, and all its learners are thin.
+    pub(crate) fn missing_spare(&self) -> Option<&'static str> {
+        let status = self.inner.status.borrow();
+        let are_thin = !status.learners.is_empty() && status.learners.keys().all(|it| it.is_thin());
+        if !status.is_leader() || !are_thin {
+            return None;
+        }
+        let answering = self.answered_within(3 * self.inner.timing.election_max);
+        status.voters.keys().any(|it| !answering.contains(it)).then_some(
+            "no node can replace the silent voter of its region, because all further nodes have `records = false`; start that voter, or a node with records",
+        )
     }
 
     /// Returns the voters, as this leader sees them. During a change the group needs a majority of

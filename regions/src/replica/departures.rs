@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, Instant as _, Precondition, ServerState};
@@ -17,15 +18,20 @@ use crate::id::RaftId;
 
 /// The number of looks at the learners within the time for which one may be silent.
 const LOOKS: u32 = 4;
+/// The silence after which a thin replica is removed. An autoscaler ends many of them, and one that
+/// returns needs no copy of the records.
+const THIN_SILENCE: Duration = Duration::from_secs(10);
 
 /// Runs for as long as the replica does, and acts while it leads.
 pub(super) async fn remove_silent_learners(raft: Raft, formats: Arc<Formats>, timing: RaftTiming) {
     // A learner that is well may seem silent for two rounds of its pace.
-    let after = timing.replace_after + 3 * timing.election_max;
+    let [thin, full] = [THIN_SILENCE.min(timing.replace_after), timing.replace_after]
+        .map(|silence| silence + 3 * timing.election_max);
+    let after = |id: RaftId| if id.is_thin() { thin } else { full };
     // The time since which this leader has known each learner. A new one has not answered yet.
     let mut known: BTreeMap<(u64, RaftId), Instant> = BTreeMap::new();
     loop {
-        sleep(after / LOOKS).await;
+        sleep(thin / LOOKS).await;
         let metrics = raft.metrics().borrow_watched().clone();
         let group = metrics.membership_config.membership();
         if metrics.state != ServerState::Leader || group.get_joint_config().len() > 1 {
@@ -36,9 +42,11 @@ pub(super) async fn remove_silent_learners(raft: Raft, formats: Arc<Formats>, ti
         known = (learners.map(|id| since((metrics.current_term, id)))).collect();
         let has_answered = |id: &RaftId| {
             let answered = metrics.heartbeat.as_ref().and_then(|it| *it.get(id)?);
-            answered.is_some_and(|at| at.elapsed() < after)
+            answered.is_some_and(|at| at.elapsed() < after(*id))
         };
-        let old = known.iter().filter(|(_, since)| since.elapsed() >= after);
+        let old = known
+            .iter()
+            .filter(|((_, id), since)| since.elapsed() >= after(*id));
         let silent = old.map(|((_, id), _)| *id).filter(|id| !has_answered(id));
         let silent: BTreeSet<_> = silent.collect();
         if silent.is_empty() {
@@ -50,7 +58,7 @@ pub(super) async fn remove_silent_learners(raft: Raft, formats: Arc<Formats>, ti
         let change = ChangeMembers::RemoveNodes(silent.clone());
         let removal = raft.change_membership_if(change, false, [is_unchanged]);
         // After a failure, the next look finds the same learners.
-        let is_removed = matches!(timeout(after, removal).await, Ok(Ok(_)));
+        let is_removed = matches!(timeout(thin, removal).await, Ok(Ok(_)));
         for id in &silent {
             formats.forget(*id);
         }
@@ -59,7 +67,7 @@ pub(super) async fn remove_silent_learners(raft: Raft, formats: Arc<Formats>, ti
             let nodes: Vec<_> = names.map(|it| it.name.as_str()).collect();
             tracing::info!(
                 ?nodes,
-                "the region has removed nodes that have long been silent"
+                "the region has removed nodes without a vote that no longer answer"
             );
         }
     }

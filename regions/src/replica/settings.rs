@@ -11,7 +11,7 @@ pub const SNAPSHOT_EVERY: u64 = 1_000;
 /// catches up from them, without a snapshot.
 const LOG_KEPT: u64 = 200;
 /// The most log entries in one message between replicas.
-const ENTRIES_PER_RPC_MAX: u64 = 64;
+pub(super) const ENTRIES_PER_RPC_MAX: u64 = 64;
 /// Time limit for one part of a snapshot. The whole transfer has none.
 const SNAPSHOT_TIMEOUT_MS: u64 = 10_000;
 

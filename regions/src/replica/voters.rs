@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::id::{NodeName, RaftId};
 use crate::lease::majority;
+use crate::mutations::Mutation;
 
 /// The change that admitting a replica requires.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,7 +25,7 @@ pub(super) enum VoterChange {
 /// If a voter with the same name does not answer, the new replica replaces it: that voter is the
 /// same node before its disk was emptied. If the group has all its voters, the new replica replaces
 /// a voter that is not in `keep`, but only while a majority of the voters answers, before and after
-/// the change.
+/// the change. A thin replica never votes (K19).
 pub(super) fn admit(
     voters: &BTreeMap<RaftId, NodeName>,
     answering: &BTreeSet<RaftId>,
@@ -41,6 +42,9 @@ pub(super) fn admit(
         .map(|(former, _)| *former);
     if let Some(former) = former.filter(|former| answering.contains(former)) {
         return VoterChange::NameInUse(former);
+    }
+    if id.is_thin() && !Mutation::ThinReplicaVotes.is_planted() {
+        return VoterChange::NoVacancy;
     }
     let mut next: BTreeSet<_> = voters
         .keys()

@@ -233,28 +233,26 @@ impl Voter {
         id: Option<u64>,
         reply: ReplyPort<JoinReply>,
     ) {
-        if !self.is_from_own_region(&reply) {
-            return reply.send(JoinReply::Refused(
-                "it belongs to another region".to_owned(),
-            ));
-        }
-        let replica = self.acquire(&self.lease_permits);
-        // Another group of this region cannot say anything about the one that the node means.
-        let replica = replica.filter(|(replica, _)| replica.group().to_string() == group);
-        let (Some((replica, permit)), Ok(name)) = (replica, NodeName::new(&name)) else {
-            return reply.send(JoinReply::Unavailable);
+        let (Some((replica, permit)), Ok(name)) =
+            (self.acquire_for(&group, &reply), NodeName::new(&name))
+        else {
+            return self.refuse_join(reply);
         };
-        let voters_max = self.config.voters_max;
+        let (node, voters_max) = (RaftNode { name, address }, self.config.voters_max);
         tokio::spawn(erased(async move {
-            reply.send(
-                join(
-                    &replica,
-                    RaftNode { name, address },
-                    id.map(RaftId),
-                    voters_max,
-                )
-                .await,
-            );
+            reply.send(join(&replica, node, id.map(RaftId), voters_max).await);
+            drop(permit);
+        }));
+    }
+
+    /// Handles a node that asks for the id of a thin replica in this group.
+    pub(crate) fn thin_id(&mut self, group: String, reply: ReplyPort<JoinReply>) {
+        let Some((replica, permit)) = self.acquire_for(&group, &reply) else {
+            return self.refuse_join(reply);
+        };
+        tokio::spawn(erased(async move {
+            let id = replica.assign_thin_id(ADMIT_TIMEOUT).await.ok().flatten();
+            reply.send(id.map_or(JoinReply::Unavailable, |id| JoinReply::Assigned(id.0)));
             drop(permit);
         }));
     }
@@ -330,6 +328,26 @@ impl Voter {
     fn acquire(&self, to: &Arc<Semaphore>) -> Option<(Replica, OwnedSemaphorePermit)> {
         let replica = self.config.replica.borrow().clone()?;
         Some((replica, Arc::clone(to).try_acquire_owned().ok()?))
+    }
+
+    /// Returns the replica for a node of this region that wants to join `group`. Another group of
+    /// the region cannot say anything about the one that the node means.
+    fn acquire_for(
+        &self,
+        group: &str,
+        reply: &ReplyPort<JoinReply>,
+    ) -> Option<(Replica, OwnedSemaphorePermit)> {
+        let replica = self.acquire(&self.lease_permits);
+        replica.filter(|(it, _)| it.group().to_string() == group && self.is_from_own_region(reply))
+    }
+
+    fn refuse_join(&self, reply: ReplyPort<JoinReply>) {
+        let refusal = if self.is_from_own_region(&reply) {
+            JoinReply::Unavailable
+        } else {
+            JoinReply::Refused("it belongs to another region".to_owned())
+        };
+        reply.send(refusal);
     }
 }
 

@@ -52,7 +52,8 @@ impl TestCluster {
     }
 
     /// As [`start`](Self::start). `configure` changes the configuration that all nodes share:
-    /// `|config| config.set("singletons.billing.home", ["west", "east"])`.
+    /// `|config| config.set("singletons.billing.home", ["west", "east"])`. The key `node.records`
+    /// applies only to the nodes that do not vote.
     ///
     /// # Errors
     ///

@@ -55,25 +55,32 @@ impl Site {
     ) -> Result<TestRegions, TestClusterError> {
         let (mut common, mut nodes) = (self.common.clone(), Vec::new());
         for &(region, size) in sizes {
-            let mut addresses = Vec::new();
+            let (mut addresses, voters) = (Vec::new(), if size < 3 { 1 } else { 3 });
             for index in 0..size {
                 let address = self.network.add(format!("{region}/n{index}"))?;
-                nodes.push((region, format!("n{index}"), address));
+                nodes.push((
+                    region,
+                    format!("n{index}"),
+                    address,
+                    index < usize::from(voters),
+                ));
                 addresses.push(address);
             }
-            let voters = if size < 3 { 1 } else { 3 };
             let names: Vec<_> = (0..voters).map(|index| format!("n{index}")).collect();
             common = common
                 .region(region, voters, addresses)
                 .set(&format!("regions.{region}.initial_voters"), names);
         }
         let (common, mut regions) = (configure(common), TestRegions::new());
-        for (region, node, address) in nodes {
+        for (region, node, address, votes) in nodes {
             let data = self.folder.path().join(format!("{region}-{node}"));
             let file = data.with_added_extension("toml");
             let mut config = (common.clone().node(region, &node))
                 .set("node.advertise", address)
                 .set("node.data_dir", data);
+            if votes {
+                config = config.set("node.records", true);
+            }
             if quorate::host::is_simulated() {
                 config = config.set("node.listen", address);
             }

@@ -29,7 +29,16 @@ pub(super) fn check(
         keys.name.default = derived_name(host_name, listen.port());
     }
     keys.advertise.default = Some(derived_advertise(host_name, listen));
-    keys.read()
+    let node = keys.read()?;
+    let voters = regions
+        .valid
+        .get(&node.region)
+        .and_then(|it| it.initial_voters.as_ref());
+    if keys.records.get() == Some(false) && voters.is_some_and(|it| it.contains(&node.name)) {
+        let with = "this node's name in initial_voters";
+        keys.records.report(ProblemKind::Excluded { with });
+    }
+    Some(node)
 }
 
 /// Whether other machines can reach a listener at this address.

@@ -59,7 +59,12 @@ impl ControllerDriver {
                 request,
             } => self.send(contact, seq, request),
             Command::Reply { to, status } => {
-                let bytes = format::encode(FormatVersion::OLDEST, &status);
+                // An abstention has no bytes, so that an earlier release takes it for silence.
+                let bytes = if self.keeps_records || status.formed.is_some() {
+                    format::encode(FormatVersion::OLDEST, &status)
+                } else {
+                    Ok(Vec::new())
+                };
                 if let (Some(port), Ok(bytes)) = (self.waiting.remove(&to), bytes) {
                     port.send(bytes);
                 }

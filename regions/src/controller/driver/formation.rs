@@ -12,6 +12,7 @@ use crate::controller::message::ControllerEvent;
 use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, FormationSeq, FormedGroup, NoAnswer};
 use crate::id::{RaftGroupId, RaftId, RaftNode, RegionName};
+use crate::mutations::Mutation;
 use crate::replica::{Replica, Role};
 use crate::rpc::{JoinReply, RemoteActors, Voter};
 
@@ -47,14 +48,19 @@ impl ControllerDriver {
                     .map_err(|error| silent(&error))?;
                 let status = voter.formation(request).timeout(REQUEST_TIMEOUT).await;
                 let status = status.map_err(|error| silent(&error))?;
-                let status = format::decode(&status).map(|(_, status)| status);
+                if status.is_empty() {
+                    return Ok(None);
+                }
+                let status = format::decode(&status).map(|(_, status)| Some(status));
                 status.map_err(|error| silent(&error))
             };
-            let status = status.await;
-            let event = ControllerEvent::Answered {
-                contact,
-                seq,
-                status,
+            let event = match status.await.transpose() {
+                None => ControllerEvent::Abstained(contact, seq),
+                Some(status) => ControllerEvent::Answered {
+                    contact,
+                    seq,
+                    status,
+                },
             };
             deliver(&sender, event).await;
         }));
@@ -67,20 +73,20 @@ impl ControllerDriver {
             self.sender.clone(),
             self.node.clone(),
         );
-        let region = self.region.clone();
+        let (region, is_thin) = (self.region.clone(), !self.keeps_records);
         let nodes: Vec<_> = contacts
             .iter()
             .filter_map(|contact| HostPort::parse(contact))
             .collect();
         tokio::spawn(erased(async move {
-            if let Some(id) = new_id(&actors, &region, raft_group, &node, nodes).await {
+            if let Some(id) = new_id(&actors, &region, raft_group, &node, is_thin, nodes).await {
                 deliver(&sender, ControllerEvent::Joined(raft_group, id)).await;
             }
         }));
     }
 
     /// Asks the leader for a vote while this replica has none, or while it hears of no leader: then
-    /// another node may have taken its place as a voter.
+    /// another node may have taken its place as a voter. A thin replica only asks to be a learner.
     pub(super) fn keep_vote(&self, replica: Replica, id: RaftId) {
         let (actors, node) = (Arc::clone(&self.actors), self.node.clone());
         let (region, contacts) = (self.region.clone(), self.contacts.clone());
@@ -91,11 +97,18 @@ impl ControllerDriver {
                     return;
                 }
                 let mut pause = JOIN_INTERVAL;
-                if !replica.is_led() || !status.voters.contains_key(&id) {
+                let is_thin = id.is_thin() && !Mutation::ThinReplicaVotes.is_planted();
+                let wanted = if is_thin {
+                    &status.learners
+                } else {
+                    &status.voters
+                };
+                if !replica.is_led() || !wanted.contains_key(&id) {
                     let targets = contacts.borrow().targets();
                     let ids = (replica.group(), id);
                     if ask_for_vote(&actors, &region, &node, ids, targets).await {
-                        pause *= status.learners.len().div_ceil(ASKS_MAX).max(1) as u32;
+                        let spares = status.learners.keys().filter(|it| !it.is_thin());
+                        pause *= spares.count().div_ceil(ASKS_MAX).max(1) as u32;
                     }
                 }
                 tokio::time::sleep(pause).await;
@@ -119,8 +132,8 @@ impl ControllerDriver {
             let asking = async {
                 loop {
                     let targets = contacts.borrow().targets();
-                    let id = new_id(&actors, &region, formed.group, &node, targets).await;
-                    if id.is_some() {
+                    let id = new_id(&actors, &region, formed.group, &node, false, targets);
+                    if id.await.is_some() {
                         return;
                     }
                     tokio::time::sleep(ASK_INTERVAL).await;
@@ -139,6 +152,7 @@ async fn new_id(
     region: &RegionName,
     raft_group: RaftGroupId,
     node: &RaftNode,
+    is_thin: bool,
     nodes: Vec<HostPort>,
 ) -> Option<RaftId> {
     for contact in nodes {
@@ -146,8 +160,16 @@ async fn new_id(
             continue;
         };
         let (name, address) = (node.name.to_string(), node.address.clone());
-        let join = voter.join(raft_group.to_string(), name, address, None);
-        if let Ok(JoinReply::Assigned(id)) = join.timeout(JOIN_TIMEOUT).await {
+        let group = raft_group.to_string();
+        let reply = if is_thin {
+            voter.thin_id(group).timeout(JOIN_TIMEOUT).await
+        } else {
+            voter
+                .join(group, name, address, None)
+                .timeout(JOIN_TIMEOUT)
+                .await
+        };
+        if let Ok(JoinReply::Assigned(id)) = reply {
             return Some(RaftId(id));
         }
     }

@@ -85,6 +85,7 @@ pub(crate) struct ControllerParts {
 pub(crate) struct ControllerDriver {
     controller: RegionController,
     node: RaftNode,
+    keeps_records: bool,
     region: RegionName,
     /// The data directory, while no replica owns it.
     dir: Option<DataDir>,
@@ -130,6 +131,7 @@ impl ControllerDriver {
             .map_or_else(repair::unformed_start, formation_start);
         let mut driver = Self {
             node: parts.settings.node.clone(),
+            keeps_records: parts.settings.keeps_records,
             region: parts.settings.cluster.region.clone(),
             controller: RegionController::new(now, parts.settings, start),
             dir,

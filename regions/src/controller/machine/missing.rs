@@ -24,10 +24,12 @@ impl RegionController {
         let region = &self.settings.cluster.region;
         let Some(replica) = replica.filter(|_| self.formation.formed().is_some()) else {
             let problem = problem.map_or(String::new(), |problem| format!("; {problem}"));
-            return format!(
-                "the region {region}: {}{problem}",
+            let missing = if self.settings.keeps_records {
                 self.formation.missing(now)
-            );
+            } else {
+                self.formation.missing_without_records(now)
+            };
+            return format!("the region {region}: {missing}{problem}");
         };
         if is_removed {
             return format!(

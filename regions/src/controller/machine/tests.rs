@@ -18,6 +18,7 @@ fn controller() -> RegionController {
             address: String::new(),
         },
         formation: FormationSettings::automatic(1),
+        keeps_records: true,
         is_dual_stack: false,
         election_max: TERM,
         cluster: ClusterSettings {

@@ -75,6 +75,29 @@ pub(super) async fn without_group(
     )))
 }
 
+/// Refuses a directory whose replica is of another kind than `node.records` says (K19).
+pub(super) async fn of_same_kind(
+    dir: CheckedDir,
+    config: &Config,
+) -> Result<CheckedDir, JoinError> {
+    let CheckedDir::Whole(dir) = dir else {
+        return Ok(dir);
+    };
+    let state = dir.formation_state();
+    let has_records = state.formed.as_ref().map(|it| !it.id.is_thin());
+    let mistake = match has_records.or(state.promised.as_ref().map(|_| true)) {
+        Some(true) if !config.keeps_records() => {
+            "its data directory has records, and node.records is false; remove that key, or empty the directory if a majority of the region's voters runs without this node"
+        }
+        Some(false) if config.keeps_records() => {
+            "its data directory has no records; set node.records to false, or empty the directory, so that the node copies the records"
+        }
+        _ => return Ok(CheckedDir::Whole(dir)),
+    };
+    dir.close().await;
+    Err(JoinError::Config(mistake))
+}
+
 /// Reads the notes that the last process has left in a directory which this process has opened.
 pub(super) async fn start_notes(config: &Config) -> Result<Arc<StartNotes>, JoinError> {
     let path = config.node.data_dir.clone();

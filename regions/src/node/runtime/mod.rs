@@ -132,6 +132,7 @@ impl NodeRuntime {
         };
         let starts = data_dir::start_notes(config).await?;
         let dir = data_dir::without_group(dir, own.lost_group).await?;
+        let dir = data_dir::of_same_kind(dir, config).await?;
         let id = NodeId {
             name: name.to_string().into(),
             incarnation: process.0 as u64 | 1,

@@ -290,6 +290,10 @@ impl DataDir {
     ///
     /// If this future is dropped, the disk has the old or the new state.
     pub async fn save_formation(&mut self, formation: FormationState) -> io::Result<()> {
+        if formation.formed.iter().any(|it| it.id.is_thin()) {
+            // An earlier release must refuse the directory, or it might let this replica vote.
+            self.writer.formats().follow(FormatVersion::THIN_REPLICAS);
+        }
         self.writer
             .write(vec![self.writer.put(DiskKey::FormationState, &formation)?])
             .await?;

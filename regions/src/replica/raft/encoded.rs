@@ -93,6 +93,15 @@ pub(super) enum EntryPayload {
     Membership(CheckedMembership),
 }
 
+impl Entry {
+    /// Makes the entry blank if it changes records.
+    pub(super) fn drop_records(&mut self) {
+        if matches!(self.payload, EntryPayload::Normal(Batch::Records(_))) {
+            self.payload = EntryPayload::Blank;
+        }
+    }
+}
+
 impl From<&super::LogEntry> for Entry {
     fn from(entry: &super::LogEntry) -> Self {
         let payload = match entry.payload.clone() {

@@ -35,9 +35,12 @@ impl Followers {
         recent(&self.loads, LOAD_AGE_MAX).insert(id, (Instant::now(), load));
     }
 
-    /// Notes that a replica has the entries up to `index`, or receives a snapshot with them.
+    /// Notes that a replica has the entries up to `index`, or receives a snapshot with them. The
+    /// log is not kept for a thin replica, whose snapshot is small.
     pub(super) fn note_progress(&self, id: RaftId, index: u64) {
-        recent(&self.progress, PROGRESS_AGE_MAX).insert(id, (Instant::now(), index));
+        if !id.is_thin() {
+            recent(&self.progress, PROGRESS_AGE_MAX).insert(id, (Instant::now(), index));
+        }
     }
 
     /// Returns the index of the slowest replica that makes progress.

@@ -3,33 +3,69 @@
 //! A learner counts for no quorum, and acts on no renewal. Yet each message costs it a write to
 //! disk, and the leader of a large region would do little else. So a message waits for the next
 //! round, unless the learner lacks an urgent entry or the news of that entry's commit. Every entry
-//! with more than renewals is urgent.
+//! with more than renewals is urgent, except that records are not urgent for a thin replica.
 //!
 //! The engine sees a slow link, and sends no further heartbeat while one waits.
 
+use std::ops::Range;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use openraft::EntryPayload;
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use crate::id::RaftId;
 
-use super::super::settings::RaftTiming;
+use super::super::settings::{ENTRIES_PER_RPC_MAX, RaftTiming};
 use super::super::status::ReplicaStatus;
-use super::Types;
+use super::{Batch, LogEntry, Types};
 
 /// The longest time between two rounds.
 const ROUND_MAX: Duration = Duration::from_secs(2);
+/// The growth of the log after which thin replicas get their entries before the next round. The
+/// entries would otherwise leave the leader's memory, and be read from disk for each replica.
+const THIN_BYTES_MAX: u64 = 2 << 20;
+
+/// The index of the last entry that each kind of learner needs at once.
+#[derive(Clone, Default)]
+pub(in super::super) struct UrgentEntries {
+    full: watch::Sender<u64>,
+    thin: watch::Sender<u64>,
+}
+
+impl UrgentEntries {
+    /// Notes a new entry, which has these bytes of the log.
+    pub(super) fn note(&self, entry: &LogEntry, bytes: Range<u64>) {
+        let is_for_all = match &entry.payload {
+            EntryPayload::Normal(batch) if batch.only_renews() => return,
+            EntryPayload::Normal(Batch::Records(_)) => {
+                bytes.start / THIN_BYTES_MAX != bytes.end / THIN_BYTES_MAX
+            }
+            _ => true,
+        };
+        self.full.send_replace(entry.log_id.index);
+        if is_for_all {
+            self.thin.send_replace(entry.log_id.index);
+        }
+    }
+
+    fn of(&self, learner: RaftId) -> &watch::Sender<u64> {
+        if learner.is_thin() {
+            &self.thin
+        } else {
+            &self.full
+        }
+    }
+}
 
 /// Decides which of this replica's messages to the other replicas wait.
 pub(in super::super) struct LearnerPace {
     /// The start of the first round. All learners share the rounds, so that the leader wakes once.
     origin: Instant,
     round: Duration,
-    /// The index of the last entry that learners need at once.
-    urgent: watch::Sender<u64>,
+    urgent: UrgentEntries,
     status: OnceLock<watch::Receiver<ReplicaStatus>>,
 }
 
@@ -54,8 +90,8 @@ impl Delivery {
 }
 
 impl LearnerPace {
-    /// Creates the pace. The log writes the index of each urgent entry to `urgent`.
-    pub(in super::super) fn new(timing: &RaftTiming, urgent: watch::Sender<u64>) -> Self {
+    /// Creates the pace. The log notes its entries in `urgent`.
+    pub(in super::super) fn new(timing: &RaftTiming, urgent: UrgentEntries) -> Self {
         Self {
             origin: Instant::now(),
             // A learner of an earlier release believes after twice `election_max` that it has no
@@ -71,9 +107,10 @@ impl LearnerPace {
         self.status.get_or_init(|| status);
     }
 
-    /// Lets no message wait until its learner has the entry at `index`.
-    pub(in super::super) fn hurry(&self, index: u64) {
+    /// Lets no message to learners of this kind wait until they have the entry at `index`.
+    pub(in super::super) fn hurry(&self, learner: RaftId, index: u64) {
         self.urgent
+            .of(learner)
             .send_modify(|urgent| *urgent = index.max(*urgent));
     }
 
@@ -86,15 +123,21 @@ impl LearnerPace {
     ) {
         let is_learner =
             |it: &watch::Receiver<ReplicaStatus>| it.borrow().learners.contains_key(&target);
-        let newest = request.entries.last().map(|entry| entry.log_id);
-        let catches_up = newest.is_some() && newest < request.leader_commit;
+        // Under load, some entries are always committed while a message is on its way.
+        let lag = if target.is_thin() {
+            ENTRIES_PER_RPC_MAX
+        } else {
+            0
+        };
+        let newest = request.entries.last().map(|entry| entry.log_id.index + lag);
+        let catches_up = newest.is_some() && newest < request.leader_commit.map(|it| it.index);
         if catches_up || !self.status.get().is_some_and(is_learner) {
             return;
         }
         let late = (last.sent_at - self.origin).as_nanos() % self.round.as_nanos();
         let next_round =
             last.sent_at + self.round.saturating_sub(Duration::from_nanos(late as u64));
-        let mut urgent = self.urgent.subscribe();
+        let mut urgent = self.urgent.of(target).subscribe();
         let lacks_urgent = urgent.wait_for(|index| *index > last.committed);
         let _ = timeout_at(next_round, lacks_urgent).await;
     }

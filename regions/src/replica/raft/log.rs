@@ -16,12 +16,12 @@ use std::time::{Duration, Instant};
 
 use futures_util::{Stream, TryStreamExt as _, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
-use openraft::{EntryPayload, OptionalSend, RaftLogReader};
+use openraft::{OptionalSend, RaftLogReader};
 use quorate::host::Mutex;
-use tokio::sync::watch;
 
 use super::super::disk::{DiskKey, Write, Writer};
 use super::super::transport::RPC_BYTES_MAX;
+use super::learners::UrgentEntries;
 use super::{LogEntry, LogId, Types, Vote, encoded};
 
 /// The most bytes of entries in one message between replicas, unless a single entry is larger.
@@ -37,8 +37,7 @@ const CACHED_FOR: Duration = Duration::from_secs(4);
 pub(in super::super) struct Log {
     cache: Arc<Mutex<LogCache>>,
     writer: Writer,
-    /// See [`LearnerPace::new`](super::learners::LearnerPace::new).
-    urgent: watch::Sender<u64>,
+    urgent: UrgentEntries,
 }
 
 struct LogCache {
@@ -129,11 +128,11 @@ impl Log {
         Self {
             cache: Arc::new(Mutex::new(cache)),
             writer,
-            urgent: watch::Sender::default(),
+            urgent: UrgentEntries::default(),
         }
     }
 
-    pub(in super::super) fn urgent(&self) -> watch::Sender<u64> {
+    pub(in super::super) fn urgent(&self) -> UrgentEntries {
         self.urgent.clone()
     }
 
@@ -284,11 +283,8 @@ impl RaftLogStorage<Types> for Log {
                 writes.push(self.writer.put(DiskKey::Committed, &committed)?);
             }
             for entry in entries {
-                let index = entry.log_id.index;
-                let write = self.writer.entry(&entry)?;
-                if !matches!(&entry.payload, EntryPayload::Normal(batch) if batch.only_renews()) {
-                    self.urgent.send_replace(index);
-                }
+                let (write, end) = (self.writer.entry(&entry)?, cache.end());
+                self.urgent.note(&entry, end..end + write.bytes() as u64);
                 cache.push(entry.log_id, write.bytes(), Some(Box::new((entry, now))));
                 writes.push(write);
             }
@@ -338,6 +334,8 @@ fn half_open(indexes: &impl RangeBounds<u64>) -> Range<u64> {
 
 #[cfg(test)]
 mod tests {
+    use openraft::EntryPayload;
+
     use super::*;
     use crate::id::RaftId;
 

@@ -30,6 +30,13 @@ impl From<&raft::AppendEntriesRequest<Types>> for AppendEntriesRequest {
     }
 }
 
+impl AppendEntriesRequest {
+    /// Replaces the entries with records by blank ones, for a thin replica.
+    pub(super) fn drop_records(&mut self) {
+        self.entries.iter_mut().for_each(Entry::drop_records);
+    }
+}
+
 impl From<AppendEntriesRequest> for raft::AppendEntriesRequest<Types> {
     fn from(request: AppendEntriesRequest) -> Self {
         Self {

@@ -1,7 +1,8 @@
 //! The calling end between replicas: openraft's network on top of a [`RaftTransport`].
 //!
 //! Every call has the group and the replica id of its target. So a replica of a second group, or a
-//! node with an emptied disk at an old address, refuses the call.
+//! node with an emptied disk at an old address, refuses the call. The same id decides whether the
+//! call leaves the records out, so no replica that needs them accepts such a call (K19).
 //!
 //! Pre-votes are implemented here, so that a replica which cannot be reached counts as an error.
 //! openraft's default would count it as a granted pre-vote.
@@ -210,7 +211,10 @@ impl RemoteReplica {
         timeout: Duration,
     ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let (version, kind) = (self.network.formats.written(), RpcKind::Append);
-        let message = messages::AppendEntriesRequest::from(request);
+        let mut message = messages::AppendEntriesRequest::from(request);
+        if self.target.is_thin() {
+            message.drop_records();
+        }
         let followers = &self.network.followers;
         let answer: messages::AppendEntriesResponse = if version < FormatVersion::RECORDS {
             self.call_in(version, kind, &message, timeout).await?
@@ -261,6 +265,7 @@ impl RemoteReplica {
         option: &RPCOption,
     ) -> Result<messages::SnapshotResponse, RPCError<Types>> {
         let SnapshotState { acceptor, rows } = snapshot.snapshot;
+        let rows = rows.filter(|_| !self.target.is_thin());
         let mut part = SnapshotPart::from(SnapshotChunk {
             vote: vote.into(),
             meta: (&snapshot.meta).into(),

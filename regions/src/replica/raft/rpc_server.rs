@@ -30,6 +30,7 @@ use crate::format;
 use crate::format::{DecodeError, FormatVersion};
 use crate::id::{RaftGroupId, RaftId, StartId};
 use crate::lease::Request;
+use crate::mutations::Mutation;
 use crate::records::RecordRequest;
 use crate::replica::disk::RecordsFile;
 
@@ -238,7 +239,7 @@ impl RpcServer {
             self.report(group, from);
             return Err(RpcRefusal::WrongGroup(self.group));
         }
-        if to != self.id {
+        if to != self.id && !(to.is_thin() && Mutation::TakesThinMessages.is_planted()) {
             return Err(RpcRefusal::OtherReplica(self.id));
         }
         // The engine would log an error for each call, many times a second.

@@ -33,7 +33,11 @@ impl Replica {
         if !self.doubted_starts().is_empty() {
             return Err(ProposeError::Doubtful);
         }
-        change_format(&inner.raft, inner.writer.formats());
+        change_format(
+            &inner.raft,
+            inner.writer.formats(),
+            FormatVersion::automatic(),
+        );
         if self.format_version() < FormatVersion::CHANGES {
             return Err(ProposeError::OldFormat);
         }

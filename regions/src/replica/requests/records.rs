@@ -12,6 +12,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
+use crate::format::FormatVersion;
 use crate::lease::OPS_MAX;
 use crate::records::{
     Record, RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead, format_proof,
@@ -62,7 +63,11 @@ impl Replica {
         if !self.doubted_starts().is_empty() {
             return Err(ProposeError::Doubtful);
         }
-        change_format(&inner.raft, inner.writer.formats());
+        change_format(
+            &inner.raft,
+            inner.writer.formats(),
+            FormatVersion::automatic(),
+        );
         if self.format_version() < request.format() {
             return Err(ProposeError::OldFormat);
         }

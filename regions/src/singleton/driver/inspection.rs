@@ -138,6 +138,8 @@ impl Inspection {
         {
             tracing::warn!("this node needs room: {warning}");
         }
+        let replica = self.node.disk.replica.borrow().clone();
+        problems.extend(replica.and_then(|it| it.missing_spare()).map(str::to_owned));
         if self.lateness.is_starved(now) {
             let starved =
                 "it gets too little processor time; give it more, or set a longer timings.lease";

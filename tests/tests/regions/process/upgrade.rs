@@ -133,22 +133,20 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
 
     for node in [0, 1, 2] {
         let old = nodes[node].take().expect("each node is upgraded once");
-        assert_eq!(
-            old.leave().await,
-            Vec::<String>::new(),
-            "it reads only up to version 4"
-        );
+        // A leader of the later release changes to version 5, which this release knows too.
+        let formats = old.leave().await;
+        assert!(formats.iter().all(|it| it == "5"), "{formats:?}");
         let mut new = Node::start(&config(node), true);
         let is_last = node == 2;
         if !is_last {
-            assert_eq!(new.next_format().await, "4");
+            assert!(matches!(&*new.next_format().await, "4" | "5"));
         }
         call().await.expect("the singleton runs on");
         nodes[node] = Some(new);
     }
     for node in nodes.iter_mut().flatten() {
         // The last node may start before or after the change.
-        while node.next_format().await != "6" {}
+        while node.next_format().await != "7" {}
     }
     call().await.expect("the singleton runs on");
 
@@ -158,7 +156,7 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
     let (status, errors) = old.0.ended().await;
     assert!(!status.success());
     assert!(
-        errors.contains("has values of format version 6, and this release reads 1 to 4"),
+        errors.contains("has values of format version 7, and this release reads 1 to 5"),
         "{errors}"
     );
     call().await.expect("two nodes are a majority");
