@@ -65,7 +65,7 @@ pub enum Mutation {
     SpreadsAllAtOnce,
     /// A node spreads shards and fails back while no quorum of regions grants (breaks M8).
     MovesWhileRecovering,
-    /// A shard that once was on its best node never looks for a better one (breaks M9).
+    /// A node keeps its plan for spreading when the nodes change (breaks M9).
     KeepsOldRanks,
     /// A shard that has given a move up tries again without a growing pause (breaks M10).
     RetriesAtOnce,

@@ -43,6 +43,17 @@ quorate::testing::simulation_hooks!();
 
 type Outcome = Result<(), quorate::testing::SimulationError>;
 
+/// Sets a key in the file of one node, or removes the key. The value is written as in TOML.
+fn set_key(node: &quorate_regions::testing::TestNode, key: &str, value: Option<&str>) -> Outcome {
+    let file = std::fs::read_to_string(node.config_file())?;
+    let kept: Vec<_> = file.lines().filter(|it| !it.starts_with(key)).collect();
+    let line = value.map_or_else(String::new, |value| format!("{key} = {value}"));
+    Ok(std::fs::write(
+        node.config_file(),
+        format!("{}\n{line}\n", kept.join("\n")),
+    )?)
+}
+
 fn one_of<T: Clone>(items: &[T]) -> T {
     items[quorate::testing::random_below(items.len() as u64) as usize].clone()
 }

@@ -10,11 +10,11 @@ use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::{TestCluster, TestClusterError, TestNode};
 use tokio::time::{Instant, sleep};
 
-use crate::Outcome;
 use crate::journal::KEYS;
 use crate::planted::is_found;
 use crate::sweeps::run_command;
 use crate::workload::{Program, Workload};
+use crate::{Outcome, set_key};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// Longer than the time after which a silent voter is replaced, with an election before it.
@@ -34,17 +34,6 @@ async fn start(nodes: usize) -> Result<TestCluster, SimulationError> {
     let cluster = TestCluster::start_with(&[("east", nodes)], configure, program).await?;
     cluster.settle().await?;
     Ok(cluster)
-}
-
-/// Replaces the lines of a node's file that begin with `key`.
-fn set(node: &TestNode, key: &str, value: Option<&str>) -> Outcome {
-    let file = fs::read_to_string(node.config_file())?;
-    let kept: Vec<_> = file.lines().filter(|it| !it.starts_with(key)).collect();
-    let line = value.map_or_else(String::new, |value| format!("{key} = {value}"));
-    Ok(fs::write(
-        node.config_file(),
-        format!("{}\n{line}\n", kept.join("\n")),
-    )?)
 }
 
 fn has_on_disk(node: &TestNode, text: &str) -> bool {
@@ -108,7 +97,7 @@ fn a_region_forms_by_itself_beside_nodes_without_records_and_only_these_close_th
         let cluster = start(4).await?;
         for node in cluster.nodes() {
             node.lose_disk().await;
-            set(node, "regions.east.initial_voters", None)?;
+            set_key(node, "regions.east.initial_voters", None)?;
         }
         cluster.restart("east").await?;
         assert_eq!(
@@ -130,7 +119,7 @@ fn a_node_changes_its_kind_only_with_an_empty_directory() {
         let node = cluster.node("east", 1);
         for (records, mistake) in [("true", "has no records"), ("false", "has records")] {
             node.leave().await?;
-            set(node, "node.records", Some(records))?;
+            set_key(node, "node.records", Some(records))?;
             let refusal = node.restart().await;
             assert!(
                 matches!(refusal, Err(TestClusterError::Join(JoinError::Config(why))) if why.contains(mistake)),
@@ -223,7 +212,7 @@ async fn new_spare() -> Outcome {
     n0.lose_power().await;
     sleep(3 * SECOND).await;
     n3.lose_disk().await;
-    set(n3, "node.records", Some("true"))?;
+    set_key(n3, "node.records", Some("true"))?;
     n3.restart().await?;
     sleep(REPLACEMENT).await;
     n1.kill().await;

@@ -77,6 +77,7 @@ impl PartialEq for Config {
             && self.retired() == other.retired()
             && self.actors_max() == other.actors_max()
             && self.keeps_records() == other.keeps_records()
+            && self.weight() == other.weight()
     }
 }
 

@@ -88,6 +88,7 @@ section! {
     /// - `retired` lists the names that may have stored data although no node registers them.
     /// - `actors_max` is the most keyed actors that the node runs. Without it, memory decides.
     /// - With `records = false`, the node keeps no copy of its region's records, and never votes.
+    /// - `weight` is the node's share of the shards and singletons. With 0, it runs none.
     pub struct NodeConfig from NodeKeys in "[node]" {
         /// A name that is unique in the region. The default is this machine's host name up to its
         /// first dot, a hyphen, and the port of `listen`, as in `web3-7400`. A node that keeps its
@@ -111,6 +112,7 @@ section! {
         retired: Vec<String> = { name_patterns, optional, example ["baskets"] },
         actors_max: Option<u32> = { count in 1..=1_000_000_000, optional, example 100000 },
         records: bool = { boolean, default true, example false },
+        weight: u32 = { integer in 0..=10_000, default 100 },
     }
 }
 

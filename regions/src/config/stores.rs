@@ -52,6 +52,8 @@ pub(super) struct LaterSettings {
     pub(super) actors_max: Option<u32>,
     /// `records` of `[node]`.
     pub(super) keeps_records: bool,
+    /// `weight` of `[node]`.
+    pub(super) weight: u32,
 }
 
 pub(super) static UNSET: LaterSettings = LaterSettings {
@@ -68,6 +70,7 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
     retired: Vec::new(),
     actors_max: None,
     keeps_records: true,
+    weight: 100,
 };
 
 impl Config {
@@ -123,6 +126,11 @@ impl Config {
     /// Returns the key `records`.
     pub(crate) fn keeps_records(&self) -> bool {
         self.later().keeps_records
+    }
+
+    /// Returns the key `weight`.
+    pub(crate) fn weight(&self) -> u32 {
+        self.later().weight
     }
 
     /// Returns the key `retired`.

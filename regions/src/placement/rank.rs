@@ -112,6 +112,11 @@ pub(crate) fn turn(
     Some(Turn { delay, better })
 }
 
+/// Returns a number that is the higher, the better `node` ranks for `resource` within its region.
+pub(crate) fn affinity(resource: &ResourceId, node: &EligibleNode) -> f64 {
+    score(TextHash::of(resource), node)
+}
+
 /// Returns the weighted rendezvous score `-weight / ln(h)`, where `h` is a hash in (0, 1). Each
 /// node has the highest score for its share of the resources.
 fn score(resource: TextHash, node: &EligibleNode) -> f64 {

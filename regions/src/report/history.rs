@@ -27,7 +27,8 @@ pub enum MoveCause {
     HandOff,
     /// The last node was [drained](crate::Cluster::drain), or has left.
     Drain,
-    /// Keyed actors or supervised children moved to the best node that can read their states.
+    /// Keyed actors or supervised children moved to a node that lacked its share, or that can read
+    /// their states.
     Spread,
     /// The actor had failed on the last node, and its supervisor had given up.
     Failed,

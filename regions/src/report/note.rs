@@ -32,6 +32,11 @@ impl MemberNote {
         }
     }
 
+    /// Returns whether the node has a release before 0.1.3. All those report 0.1.0, if anything.
+    pub(crate) fn is_before_even_shares(&self) -> bool {
+        matches!(&*self.release, "" | "0.1.0")
+    }
+
     /// Replaces the problems. Returns whether they have changed.
     pub(crate) fn set_problems(&mut self, problems: impl Iterator<Item = String>) -> bool {
         let shortened = problems.take(PROBLEMS_MAX).map(|mut problem| {

@@ -321,6 +321,8 @@ impl<'a> Answers<'a> {
             return format!("it failed on this node: {failure}");
         } else if self.holder_of(resource).is_some() {
             "its holder has not started it, or cannot be reached; see the holder's log"
+        } else if around.own().weight == 0 {
+            "this node runs no actors, and no node of its home regions takes it; start one with a node.weight above 0"
         } else if !around.is_home(resource) {
             "this node only calls it, and no node of its home regions takes it; start one whose program runs it"
         } else if around.is_draining() {

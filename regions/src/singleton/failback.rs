@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use crate::id::{Epoch, RegionName, ResourceId};
 use crate::lease::Time;
+use crate::placement::EligibleNode;
 use crate::report::{History, MoveCause};
 
 use super::leases::Leases;
@@ -147,7 +148,7 @@ impl Failbacks {
         history: &History,
         mut may_move: impl FnMut(&ResourceId) -> bool,
     ) -> Vec<((ResourceId, Epoch), Vec<RegionName>)> {
-        let well = around.ranked_regions().map(|region| {
+        let well = around.ranked().iter().map(|EligibleNode { region, .. }| {
             let since = self.well_since.get(region).copied();
             (region.clone(), since.unwrap_or(now))
         });

@@ -79,7 +79,7 @@ impl SingletonManager {
             refs: Refs::default(),
             handover: Handover::default(),
             granting: GrantingRegions::default(),
-            moving: Moving::default(),
+            moving: Moving::new(now, &around),
             failbacks: Failbacks::default(),
             absences: Absences::default(),
             around,
@@ -203,7 +203,7 @@ impl SingletonManager {
     /// Returns the shapes that this node reads, if it can take the singleton now.
     pub(crate) fn ability(&self, resource: &ResourceId) -> Option<Shapes> {
         let readable = &self.around.singleton(resource)?.readable;
-        let declines = self.moving.declines(self.cx.now(), resource);
+        let declines = self.moving.declines(self.cx.now(), &self.around, resource);
         (self.around.can_run(resource) && !declines).then(|| readable.clone())
     }
 
@@ -302,7 +302,7 @@ impl SingletonManager {
 
     fn ranks_changed(&mut self) {
         let (cx, around) = (&self.cx, &self.around);
-        self.moving.ranks_changed(cx, around);
+        self.moving.spreading().ranks_changed(cx.now(), around);
         self.campaign.reconsider(cx.now(), &around.rank_delay(cx));
     }
 
@@ -357,6 +357,7 @@ impl SingletonManager {
             return around.refresh_soon(now);
         }
         self.campaign.won(now, resource);
+        self.moving.spreading().plan_soon(now);
         if !self.leases.acquired(cx, around, resource, validity) {
             return self.releasing(resource, validity.epoch, false);
         }

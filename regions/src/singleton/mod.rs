@@ -20,6 +20,7 @@
 //! handover      passes one lease to a chosen node, and takes one
 //! granting      whether the regions would grant a lease that this node passes on
 //! failback      the singletons that are due to go back to a preferred region
+//! spreading     the shards that this node has beyond its share
 //! moving        hand-off, drain and spreading: chooses the singletons that move, and their nodes
 //! answers       the status, and the singletons that do not run
 //! manager       routes each input to these departments
@@ -46,6 +47,7 @@ mod refs;
 mod request_queue;
 mod saves;
 mod search;
+mod spreading;
 mod surroundings;
 mod trying;
 

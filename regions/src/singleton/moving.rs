@@ -8,7 +8,7 @@
 //! reason      nodes                          without a target
 //! hand-off    those of the wanted region     the request is refused
 //! drain       all others                     the actor is shut down
-//! spreading   those that rank above this one the shard stays, and tries again later
+//! spreading   one that lacks its share       the shard stays, and another node is tried
 //! fail-back   those of preferred regions     the singleton stays, and tries again later
 //! unreadable  all others                     the shard stays, and calls of the key fail
 //! no start    all others                     the shard stays, and its calls fail
@@ -22,10 +22,10 @@ use std::time::Duration;
 
 use crate::config::HostPort;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, MemberName, ProcessId, RegionName, ResourceId};
+use crate::id::{Epoch, MemberName, RegionName, ResourceId};
 use crate::lease::Time;
 use crate::mutations::Mutation;
-use crate::report::{HandOffError, HandOffTarget, MoveCause, ShardEvent};
+use crate::report::{HandOffError, HandOffTarget, History, MoveCause, ShardEvent};
 
 use super::context::ManagerContext;
 use super::granting::GrantingRegions;
@@ -35,32 +35,25 @@ use super::message::{HandOffResult, ManagerCommand, Responder, SearchId};
 use super::pauses::Pauses;
 use super::saves::Saves;
 use super::search::Need;
+use super::spreading::Spreading;
 use super::surroundings::Surroundings;
 
 /// While a node moves this many singletons, it begins to spread no other shard (M8).
 const SPREAD_MAX: usize = 4;
-/// The time between two attempts to spread a shard.
-const SPREAD_PAUSE: Duration = Duration::from_secs(10);
 
 /// The round trips for which a node stays after its last move. It may be the nearest voter of the
 /// new holders, whose callers wait for their first loads and saves.
 const LINGER_ROUND_TRIPS: u32 = 6;
 
-#[derive(Default)]
 pub(super) struct Moving {
     /// The searches that are under way, each with the lease that would end.
     searches: BTreeMap<SearchId, ((ResourceId, Epoch), Reason)>,
     last_search: SearchId,
-    /// The earliest time for another attempt to spread a shard.
-    spread_at: BTreeMap<ResourceId, Time>,
-    /// The time since which each ranked process is known.
-    ranked_since: BTreeMap<ProcessId, Time>,
-    /// The shards for which no other node is better, as long as the same nodes are ranked.
-    best_here: BTreeSet<ResourceId>,
+    spreading: Spreading,
     /// The shards that have given a move up.
-    given_up: Pauses,
-    /// The shards whose actors did not start on this node.
-    sent_back: Pauses,
+    given_up: Pauses<ResourceId>,
+    /// The names whose actors did not start on this node.
+    sent_back: Pauses<String>,
     /// The shards that have given up their move in a drain.
     undrained: BTreeSet<ResourceId>,
     /// The requests to drain or to leave that wait for their response.
@@ -83,6 +76,19 @@ enum Reason {
 }
 
 impl Moving {
+    pub(super) fn new(now: Time, around: &Surroundings) -> Self {
+        Self {
+            searches: BTreeMap::new(),
+            last_search: 0,
+            spreading: Spreading::new(now, around),
+            given_up: Pauses::default(),
+            sent_back: Pauses::default(),
+            undrained: BTreeSet::new(),
+            drains: Vec::new(),
+            leave_at: None,
+        }
+    }
+
     /// Moves a singleton that this node holds to the best node of the target region.
     pub(super) fn hand_off(
         &mut self,
@@ -155,17 +161,13 @@ impl Moving {
 
     /// Plans the next attempt for a shard that has given its move up.
     pub(super) fn resumed(&mut self, now: Time, around: &Surroundings, shard: &ResourceId) {
-        if self.given_up.begin(now, shard) {
+        self.spreading.stays(now, shard);
+        if self.given_up.begin(now, shard.clone()) {
             tracing::warn!(%shard, "a shard cannot move, because the actor of a key does not stop; it serves its other keys and tries again later; `quorate status` names the key");
         }
         if around.is_draining() {
             self.undrained.insert(shard.clone());
         }
-    }
-
-    /// Returns whether a shard waits after a move that it has given up (M10).
-    fn is_paused(&self, cx: &ManagerContext, shard: &ResourceId) -> bool {
-        self.given_up.is_waiting(cx.now(), shard) && !Mutation::RetriesAtOnce.is_planted()
     }
 
     /// Moves a shard away that was spread to this node, and whose actors do not start here.
@@ -180,48 +182,34 @@ impl Moving {
         self.move_to_first(cx, around, saves, lease, &nodes, Reason::StartsFail);
     }
 
-    /// Returns whether this node declines a shard, because it has lately sent that shard back.
-    pub(super) fn declines(&self, now: Time, shard: &ResourceId) -> bool {
-        self.sent_back.is_waiting(now, shard)
+    /// Returns whether this node declines a shard, because it has lately sent one of its name back.
+    pub(super) fn declines(&self, now: Time, around: &Surroundings, shard: &ResourceId) -> bool {
+        self.sent_back.is_waiting(now, &around.name_of(shard))
     }
 
-    /// Moves a few of the shards whose best node is another one, which has joined or come back.
+    /// Moves a few of the shards that this node has beyond its share.
     pub(super) fn spread(
         &mut self,
         cx: &mut ManagerContext,
         around: &Surroundings,
         saves: &Saves,
-        leases: &Leases,
+        (leases, history): (&Leases, &History),
         handover: &Handover,
         granting: &mut GrantingRegions,
     ) {
-        let (now, mut due) = (cx.now(), Vec::new());
-
-        for (shard, lease) in leases.all() {
-            if !self.best_here.contains(shard) && lease.is_running() && around.is_shard(shard) {
-                due.push((self.spread_at.get(shard).copied(), shard, lease.epoch()));
-            }
-        }
-        due.retain(|(at, shard, _)| at.is_none_or(|at| at <= now) && !self.is_paused(cx, shard));
-        // Those that have waited longest come first, so that each has its turn.
-        due.sort();
-        for (_, shard, epoch) in due {
+        let now = cx.now();
+        let is_paused = |shard: &ResourceId| is_paused(&self.given_up, now, shard);
+        for spread in self.spreading.due(now, around, leases, history, is_paused) {
             if self.under_way(handover) >= SPREAD_MAX && !Mutation::SpreadsAllAtOnce.is_planted() {
                 return;
             }
-            let nodes = around.ranked_nodes(now, shard);
-            // While its region does not answer, this node is not listed, and keeps its shards.
-            let own = nodes.iter().position(|it| it.0 == around.own().name);
-            let better = &nodes[..own.unwrap_or(0)];
-            if better.is_empty() {
-                self.best_here.insert(shard.clone());
-            } else if granting.would_grant(cx, around, shard)
-                && !self.is_new(now, around, &better[0].0)
+            if granting.would_grant(cx, around, &spread.shard)
+                && !self.spreading.is_new(now, around, &spread.to)
+                && let Some(to) = around.members().locate(spread.to.process)
             {
-                self.spread_at
-                    .insert(shard.clone(), now.after(SPREAD_PAUSE));
-                let lease = (shard.clone(), epoch);
-                self.move_to_first(cx, around, saves, lease, better, Reason::Spread);
+                let lease = (spread.shard.clone(), spread.epoch);
+                self.spreading.begin(now, spread);
+                self.move_to_first(cx, around, saves, lease, &[to], Reason::Spread);
             }
         }
     }
@@ -240,27 +228,8 @@ impl Moving {
         self.move_to_first(cx, around, saves, lease, &nodes, Reason::Failback);
     }
 
-    /// Returns whether other nodes may not have connected to this one yet. They hear of it within a
-    /// renew interval.
-    fn is_new(&self, now: Time, around: &Surroundings, node: &MemberName) -> bool {
-        let since = around
-            .process_of(node)
-            .and_then(|it| self.ranked_since.get(&it));
-        since.is_some_and(|it| now.since(*it) < around.timing().renew_interval() * 3 / 2)
-    }
-
-    /// Lets all shards look for a better node again (M9).
-    pub(super) fn ranks_changed(&mut self, cx: &ManagerContext, around: &Surroundings) {
-        let since = |process| {
-            (
-                process,
-                self.ranked_since.get(&process).copied().unwrap_or(cx.now()),
-            )
-        };
-        self.ranked_since = around.ranked_processes().map(since).collect();
-        if !Mutation::KeepsOldRanks.is_planted() {
-            self.best_here.clear();
-        }
+    pub(super) fn spreading(&mut self) -> &mut Spreading {
+        &mut self.spreading
     }
 
     /// Moves a shard to a node that reads these shapes.
@@ -273,7 +242,7 @@ impl Moving {
         shapes: Shapes,
         done: Responder<bool>,
     ) {
-        if self.is_paused(cx, &lease.0) {
+        if is_paused(&self.given_up, cx.now(), &lease.0) {
             return cx.respond(done, false);
         }
         let nodes = around.other_nodes(cx.now(), &lease.0);
@@ -331,6 +300,10 @@ impl Moving {
                 return None;
             }
             Reason::Drain => (MoveCause::Drain, None),
+            Reason::Spread if to.is_none() => {
+                self.spreading.refused(cx.now(), around, &resource);
+                return None;
+            }
             Reason::Spread => (MoveCause::Spread, None),
             Reason::Failback => (MoveCause::Failback, None),
             Reason::StartsFail => (MoveCause::Failed, None),
@@ -344,7 +317,7 @@ impl Moving {
             return None;
         }
         if cause == MoveCause::Failed {
-            self.sent_back.begin(cx.now(), &resource);
+            self.sent_back.begin(cx.now(), around.name_of(&resource));
             let why =
                 "no actor has started since the shard came here; see the errors of the starts";
             cx.log_shard(&resource, ShardEvent::Failed, why);
@@ -396,4 +369,9 @@ impl Moving {
     fn under_way(&self, handover: &Handover) -> usize {
         self.searches.len() + handover.outgoing()
     }
+}
+
+/// Returns whether a shard waits after a move that it has given up (M10).
+fn is_paused(given_up: &Pauses<ResourceId>, now: Time, shard: &ResourceId) -> bool {
+    given_up.is_waiting(now, shard) && !Mutation::RetriesAtOnce.is_planted()
 }

@@ -1,32 +1,38 @@
-//! Pauses between the attempts of a shard to move, which double while the attempts fail.
+//! Pauses between attempts to move shards, which double while the attempts fail.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::backoff::Backoff;
-use crate::id::ResourceId;
 use crate::lease::Time;
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), PAUSE_MAX);
-/// The longest pause. A shard without a failure for so long after its pause begins anew.
+/// The longest pause. Without a failure for so long after a pause, the pauses begin anew.
 const PAUSE_MAX: Duration = Duration::from_mins(10);
 
-/// The further pauses of each shard, and the end of its last pause.
-#[derive(Default)]
-pub(super) struct Pauses(BTreeMap<ResourceId, (Backoff, Time)>);
+/// The further pauses of each subject, such as a shard, and the end of its last pause.
+pub(super) struct Pauses<K>(BTreeMap<K, (Backoff, Time)>);
 
-impl Pauses {
-    /// Begins the next pause of a shard. Returns whether it is the first in a row.
-    pub(super) fn begin(&mut self, now: Time, shard: &ResourceId) -> bool {
-        let last = self.0.remove(shard);
-        let last = last.filter(|(_, end)| now < end.after(PAUSE_MAX));
-        let mut backoff = last.map_or(BACKOFF, |(backoff, _)| backoff);
-        let end = now.after(backoff.next_pause());
-        self.0.insert(shard.clone(), (backoff, end));
-        last.is_none()
+impl<K: Ord> Pauses<K> {
+    /// Begins the next pause of a subject, unless one lasts. Returns whether it is the first in a
+    /// row.
+    pub(super) fn begin(&mut self, now: Time, subject: K) -> bool {
+        self.0.retain(|_, (_, end)| now < end.after(PAUSE_MAX));
+        let is_first = !self.0.contains_key(&subject);
+        let (backoff, end) = self.0.entry(subject).or_insert((BACKOFF, now));
+        if *end <= now {
+            *end = now.after(backoff.next_pause());
+        }
+        is_first
     }
 
-    pub(super) fn is_waiting(&self, now: Time, shard: &ResourceId) -> bool {
-        self.0.get(shard).is_some_and(|(_, end)| now < *end)
+    pub(super) fn is_waiting(&self, now: Time, subject: &K) -> bool {
+        self.0.get(subject).is_some_and(|(_, end)| now < *end)
+    }
+}
+
+impl<K> Default for Pauses<K> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
     }
 }

@@ -158,15 +158,16 @@ impl Surroundings {
         }
     }
 
-    /// Returns whether this node's program and region allow it to run the singleton.
+    /// Returns whether this node's program, weight and region allow it to run the singleton.
     pub(super) fn is_home(&self, resource: &ResourceId) -> bool {
-        let singleton = self.singleton(resource);
+        let singleton = self.singleton(resource).filter(|_| self.own.weight > 0);
         singleton.is_some_and(|it| it.can_host && it.homes.contains(&self.own.name.region))
     }
 
     /// Returns whether this node can take the singleton now.
     pub(super) fn can_run(&self, resource: &ResourceId) -> bool {
-        !self.is_draining && self.singleton(resource).is_some_and(|it| it.can_host)
+        let singleton = self.singleton(resource).filter(|_| self.own.weight > 0);
+        !self.is_draining && singleton.is_some_and(|it| it.can_host)
     }
 
     /// Returns the result of a hand-off that ends on this node.
@@ -300,13 +301,9 @@ impl Surroundings {
         has_changed
     }
 
-    /// Returns the region of each node that is ranked.
-    pub(super) fn ranked_regions(&self) -> impl Iterator<Item = &RegionName> {
-        self.ranked.iter().map(|it| &it.region)
-    }
-
-    pub(super) fn ranked_processes(&self) -> impl Iterator<Item = ProcessId> {
-        self.ranked.iter().map(|it| it.process)
+    /// Returns the live nodes that take singletons.
+    pub(super) fn ranked(&self) -> &[EligibleNode] {
+        &self.ranked
     }
 
     /// Returns the process of a node that is ranked.

@@ -5,13 +5,14 @@
 //! - `scripted`: the actor of all scenarios, and the record of its starts and stops.
 //! - `hand_offs`: M1 to M4, and M7.
 //! - `drains`: M5, M6 and M11.
-//! - `spreading`: M8 to M10.
+//! - `spreading`, `shares`: M8 to M10.
 //! - `lost_state`: L35, by which a lease also moves on.
 
 mod drains;
 mod hand_offs;
 mod lost_state;
 mod scripted;
+mod shares;
 mod spreading;
 
 use std::error::Error;

@@ -49,6 +49,7 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
     later.retired = node_keys.retired.get().unwrap_or_default();
     later.actors_max = node_keys.actors_max.get().flatten();
     later.keeps_records = node_keys.records.get() != Some(false);
+    later.weight = node_keys.weight.get().unwrap_or_default();
     later.allows_restore = cluster_keys.allow_restore.get() != Some(false);
     let node = node::check(node_keys, &regions, has_tls, host_name);
     let singletons = singletons(&root.section("singletons"), &regions, &mut later);

@@ -65,9 +65,6 @@ use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_c
 use super::error::JoinError;
 use super::guard::keep_will;
 
-/// The placement weight of a node that can run singletons.
-const WEIGHT: u32 = 100;
-
 /// The running parts of a node, except the singleton manager.
 pub(crate) struct NodeRuntime {
     process: ProcessId,
@@ -383,7 +380,7 @@ impl NodeRuntime {
                 node: config.node.name.clone(),
             },
             address,
-            weight: if is_witness { 0 } else { WEIGHT },
+            weight: if is_witness { 0 } else { config.weight() },
             timing,
             regions: config.regions.keys().cloned().collect(),
             settings: config.digests(),

@@ -55,7 +55,7 @@ impl SingletonManager {
                 cx,
                 around,
                 saves,
-                leases,
+                (leases, &self.history),
                 &self.handover,
                 &mut self.granting,
             );

@@ -1,0 +1,311 @@
+//! Chooses the shards that this node hands to others, so that each node has its share (M9).
+//!
+//! Every node makes the same [plan](even_out) from the holders that it has heard of, and carries out
+//! its own part. Right after a change of the nodes, a shard moves only to a node that ranks higher
+//! for it. That gives a new node most of its share, and spares a rolling restart all other moves.
+//!
+//! No table says which nodes can run a name. A node that has refused a shard is left out of the
+//! plans for its set for a while.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::id::{self, Epoch, NodeName, ProcessId, RegionName, ResourceId};
+use crate::lease::Time;
+use crate::mutations::Mutation;
+use crate::placement::{EligibleNode, Share, affinity, even_out, rank};
+use crate::report::{History, MemberNote};
+
+use super::leases::Leases;
+use super::pauses::Pauses;
+use super::surroundings::Surroundings;
+
+/// The time between two plans without a move, and between two attempts to spread one shard.
+const PAUSE: Duration = Duration::from_secs(10);
+/// The time without a change of the nodes, after which shards move whatever their ranks.
+const SETTLED_AFTER: Duration = Duration::from_mins(1);
+
+pub(super) struct Spreading {
+    /// The shards of each name and place.
+    sets: BTreeMap<String, Vec<ResourceId>>,
+    plan_at: Time,
+    ranks_changed_at: Time,
+    /// The time since which each ranked process is known.
+    ranked_since: BTreeMap<ProcessId, Time>,
+    /// The last move of each shard from this node, and the time of its beginning.
+    begun: BTreeMap<ResourceId, (Spread, Time)>,
+    /// The processes that have refused a shard of a set.
+    refusals: Pauses<(String, ProcessId)>,
+}
+
+/// The move of a shard, which this node holds under `epoch`.
+#[derive(Clone)]
+pub(super) struct Spread {
+    pub(super) shard: ResourceId,
+    pub(super) epoch: Epoch,
+    pub(super) to: EligibleNode,
+}
+
+/// One set of shards, while its moves are planned.
+struct SetPlan<'a> {
+    around: &'a Surroundings,
+    own: &'a EligibleNode,
+    /// The nodes that may take a shard, and this node.
+    nodes: Vec<EligibleNode>,
+    /// The shards of this node that may move now.
+    movable: Vec<(&'a ResourceId, Epoch)>,
+}
+
+impl Spreading {
+    pub(super) fn new(now: Time, around: &Surroundings) -> Self {
+        let mut sets: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for shard in around
+            .own()
+            .singletons
+            .keys()
+            .filter(|it| around.is_shard(it))
+        {
+            sets.entry(around.name_of(shard))
+                .or_default()
+                .push(shard.clone());
+        }
+        Self {
+            sets,
+            plan_at: now,
+            ranks_changed_at: now,
+            ranked_since: BTreeMap::new(),
+            begun: BTreeMap::new(),
+            refusals: Pauses::default(),
+        }
+    }
+
+    pub(super) fn ranks_changed(&mut self, now: Time, around: &Surroundings) {
+        let since = |it: &EligibleNode| {
+            let since = self.ranked_since.get(&it.process);
+            (it.process, since.copied().unwrap_or(now))
+        };
+        self.ranked_since = around.ranked().iter().map(since).collect();
+        self.ranks_changed_at = now;
+        self.plan_soon(now);
+    }
+
+    /// Lets the next call of [`due`](Self::due) make a plan.
+    pub(super) fn plan_soon(&mut self, now: Time) {
+        if !Mutation::KeepsOldRanks.is_planted() {
+            self.plan_at = now;
+        }
+    }
+
+    /// Returns the moves that should begin now. The shards for which `is_paused` holds stay.
+    pub(super) fn due(
+        &mut self,
+        now: Time,
+        around: &Surroundings,
+        leases: &Leases,
+        history: &History,
+        is_paused: impl Fn(&ResourceId) -> bool,
+    ) -> Vec<Spread> {
+        // While its region does not answer, this node is not listed, and keeps its shards.
+        let own = around
+            .ranked()
+            .iter()
+            .find(|it| it.process == around.own().process);
+        let Some(own) = own.filter(|_| self.plan_at <= now) else {
+            return Vec::new();
+        };
+        let may_move = |shard| {
+            let is_recent = self
+                .begun
+                .get(shard)
+                .is_some_and(|(_, at)| now < at.after(PAUSE));
+            let lease = leases.get(shard).filter(|it| it.is_running())?;
+            (!is_recent && !is_paused(shard)).then(|| (shard, lease.epoch()))
+        };
+        let (mut due, by_rank) = (Vec::new(), has_earlier_release(now, around));
+        for (set, shards) in &self.sets {
+            let movable: Vec<_> = shards.iter().filter_map(may_move).collect();
+            if movable.is_empty() {
+                continue;
+            }
+            let nodes = self.takers(now, around, set, own);
+            let plan = SetPlan {
+                around,
+                own,
+                nodes,
+                movable,
+            };
+            due.extend(if by_rank {
+                plan.by_rank()
+            } else {
+                let holders = shards.iter().filter_map(|it| self.holder(it, history));
+                plan.by_shares(holders, now.since(self.ranks_changed_at) >= SETTLED_AFTER)
+            });
+        }
+        if due.is_empty() {
+            self.plan_at = now.after(PAUSE);
+        }
+        due
+    }
+
+    /// Returns whether other nodes may not have connected to a node yet. They hear of it within a
+    /// renew interval.
+    pub(super) fn is_new(&self, now: Time, around: &Surroundings, node: &EligibleNode) -> bool {
+        let since = self.ranked_since.get(&node.process);
+        since.is_some_and(|it| now.since(*it) < around.timing().renew_interval() * 3 / 2)
+    }
+
+    pub(super) fn begin(&mut self, now: Time, spread: Spread) {
+        self.begun.insert(spread.shard.clone(), (spread, now));
+    }
+
+    /// Notes that the target cannot take the shard.
+    pub(super) fn refused(&mut self, now: Time, around: &Surroundings, shard: &ResourceId) {
+        if let Some((spread, _)) = self.begun.remove(shard) {
+            self.refusals
+                .begin(now, (around.name_of(shard), spread.to.process));
+            self.plan_soon(now);
+        }
+    }
+
+    /// Notes that a shard has given its move up.
+    pub(super) fn stays(&mut self, now: Time, shard: &ResourceId) {
+        self.begun.remove(shard);
+        self.plan_soon(now);
+    }
+
+    /// Returns this node and those that may take a shard of a set. All nodes get the same order,
+    /// and each set gets another one, because earlier nodes get the odd shards.
+    fn takers(
+        &self,
+        now: Time,
+        around: &Surroundings,
+        set: &str,
+        own: &EligibleNode,
+    ) -> Vec<EligibleNode> {
+        let may_take = |it: &&EligibleNode| {
+            *it == own || !self.refusals.is_waiting(now, &(set.to_owned(), it.process))
+        };
+        let mut nodes: Vec<_> = around.ranked().iter().filter(may_take).cloned().collect();
+        nodes.sort_by_cached_key(|it| {
+            id::hash(&[set, "\0", it.region.as_str(), "\0", it.name.as_str()])
+        });
+        nodes
+    }
+
+    /// Returns the node that holds a shard, or to which this node hands it.
+    fn holder<'a>(
+        &'a self,
+        shard: &ResourceId,
+        history: &'a History,
+    ) -> Option<(&'a RegionName, &'a NodeName)> {
+        let (epoch, holder) = history.holder(shard)?;
+        Some(match self.begun.get(shard) {
+            Some((
+                Spread {
+                    epoch: left, to, ..
+                },
+                _,
+            )) if epoch <= *left => (&to.region, &to.name),
+            _ => (&holder.region, &holder.node),
+        })
+    }
+}
+
+impl SetPlan<'_> {
+    /// Moves each shard to its best node.
+    fn by_rank(&self) -> Vec<Spread> {
+        let spread = |&(shard, epoch): &(&ResourceId, Epoch)| {
+            let best = *rank(shard, self.homes(shard), &self.nodes).first()?;
+            let to = self
+                .nodes
+                .iter()
+                .find(|it| it.process == best && *it != self.own)?;
+            Some(Spread {
+                shard: shard.clone(),
+                epoch,
+                to: to.clone(),
+            })
+        };
+        self.movable.iter().filter_map(spread).collect()
+    }
+
+    /// Moves the shards that this node has beyond its share. `holders` has the node of each shard.
+    fn by_shares<'h>(
+        mut self,
+        holders: impl Iterator<Item = (&'h RegionName, &'h NodeName)>,
+        is_settled: bool,
+    ) -> Vec<Spread> {
+        let (mut shares, mut due) = (self.empty_shares(), Vec::new());
+        for holder in holders {
+            if let Some(at) = self
+                .nodes
+                .iter()
+                .position(|it| (&it.region, &it.name) == holder)
+            {
+                shares[at].held += 1;
+            }
+        }
+        for (from, to) in even_out(shares) {
+            let to = &self.nodes[to];
+            if self.nodes[from] == *self.own
+                && let Some(at) = self.best_shard_for(to, is_settled)
+            {
+                let (shard, epoch) = self.movable.swap_remove(at);
+                due.push(Spread {
+                    shard: shard.clone(),
+                    epoch,
+                    to: to.clone(),
+                });
+            }
+        }
+        due
+    }
+
+    /// Returns the weight of each node. The shards of a place belong to its first home with a node.
+    fn empty_shares(&self) -> Vec<Share> {
+        let shard = self.movable[0].0;
+        let mut homes = self.homes(shard);
+        if self.around.singleton(shard).is_some_and(|it| it.has_place) {
+            let first = homes
+                .iter()
+                .find(|home| self.nodes.iter().any(|it| it.region == **home));
+            homes = first.map_or(&[], std::slice::from_ref);
+        }
+        let share = |it: &EligibleNode| Share {
+            weight: if homes.contains(&it.region) {
+                it.weight
+            } else {
+                0
+            },
+            held: 0,
+        };
+        self.nodes.iter().map(share).collect()
+    }
+
+    /// Returns the position of the shard for which `to` ranks best.
+    fn best_shard_for(&self, to: &EligibleNode, is_settled: bool) -> Option<usize> {
+        let pair = [to.clone(), self.own.clone()];
+        let fits = self.movable.iter().enumerate().map(|(at, (shard, _))| {
+            let is_better = rank(shard, self.homes(shard), &pair).first() == Some(&to.process);
+            (is_better, affinity(shard, to), at)
+        });
+        let fits = fits.filter(|(is_better, ..)| *is_better || is_settled);
+        Some(
+            fits.max_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)))?
+                .2,
+        )
+    }
+
+    fn homes(&self, shard: &ResourceId) -> &[RegionName] {
+        self.around.singleton(shard).map_or(&[], |it| &it.homes)
+    }
+}
+
+/// Returns whether a node would move each shard back to its best node.
+fn has_earlier_release(now: Time, around: &Surroundings) -> bool {
+    let mut records = around
+        .members()
+        .all(now)
+        .filter_map(|(_, it)| it.record.as_ref());
+    records.any(|it| it.weight > 0 && MemberNote::from_bytes(&it.opaque).is_before_even_shares())
+}
