@@ -29,6 +29,9 @@ const CALL_ERRORS: &str = "quorate_call_errors_total";
 const LOST: &str = "quorate_lost_messages_total";
 const EXITS: &str = "quorate_failed_actors_total";
 const RESTARTS: &str = "quorate_restarts_total";
+const STREAMS: &str = "quorate_streams_open";
+const STREAM_ITEMS: &str = "quorate_stream_items_total";
+const STREAM_ENDS: &str = "quorate_stream_ends_total";
 const SENT: &str = "quorate_session_sent_bytes_total";
 const RECEIVED: &str = "quorate_session_received_bytes_total";
 const QUEUED: &str = "quorate_session_queued_bytes";
@@ -82,6 +85,14 @@ const LOSSES: &[&str] = &[
     "pipelined",
     "pipe",
     "source",
+];
+/// The ways in which a stream ends at its actor.
+const ENDS: &[&str] = &[
+    "complete",
+    "cancelled",
+    "interrupted",
+    "abandoned",
+    "too_many",
 ];
 /// The reasons for which another node refuses a cast.
 const REMOTE_LOSSES: &[&str] = &[
@@ -151,6 +162,17 @@ pub(crate) fn describe() {
         "Actors that have failed, by actor type and reason."
     );
     describe_counter!(RESTARTS, count, "Restarts by a supervisor, by actor type.");
+    describe_gauge!(STREAMS, count, "Streams that take items, by actor type.");
+    describe_counter!(
+        STREAM_ITEMS,
+        count,
+        "Items that have left for their readers, by actor type."
+    );
+    describe_counter!(
+        STREAM_ENDS,
+        count,
+        "Streams that have ended, by actor type and end."
+    );
     describe_counter!(SENT, bytes, "Bytes that were written to another node.");
     describe_counter!(RECEIVED, bytes, "Bytes that came from another node.");
     describe_gauge!(
@@ -347,6 +369,35 @@ pub(crate) fn failed(actor: &'static str, reason: &'static str) {
 #[cold]
 pub(crate) fn restarted(actor: &'static str) {
     counter!(RESTARTS, "actor" => actor).increment(1);
+}
+
+/// The metrics of the streams of one actor.
+pub(crate) struct StreamMetrics {
+    actor: &'static str,
+    open: Gauge,
+    pub(crate) items: Counter,
+}
+
+impl StreamMetrics {
+    pub(crate) fn new(actor: &'static str) -> Self {
+        for &end in ENDS {
+            counter!(STREAM_ENDS, "actor" => actor, "end" => end).increment(0);
+        }
+        let (open, items) = (
+            gauge!(STREAMS, "actor" => actor),
+            counter!(STREAM_ITEMS, "actor" => actor),
+        );
+        Self { actor, open, items }
+    }
+
+    pub(crate) fn opened(&self) {
+        self.open.increment(1);
+    }
+
+    pub(crate) fn ended(&self, end: &'static str) {
+        self.open.decrement(1);
+        counter!(STREAM_ENDS, "actor" => self.actor, "end" => end).increment(1);
+    }
 }
 
 /// Returns the label of a node: `east/*` for `east/shop-1`, or its whole name if that has no `/`.

@@ -32,13 +32,12 @@ fn an_item_takes_one_way_between_regions() {
         let cluster = distant_regions(&["assistant"], &["east"], assistant::singleton).await?;
         for (home, region, round_trip) in &ROUND_TRIPS[..2] {
             let [near, far] = [home, region].map(|it| cluster.node(it, 0).singleton(ASSISTANT));
-            let mut numbers = far.watch().await?;
-            // The first item also waits for the reader's claim.
-            near.announce(0).await?;
-            assert_eq!(numbers.next().await, Some(Ok(0)));
-
+            // The first items are sent while the reply is still on its way (S17).
+            far.watch().await.map(drop)?;
+            let watching = far.watch();
             let sent = RefCell::new(Vec::new());
             let send = async {
+                sleep(*round_trip * 3 / 4).await;
                 for number in 0..ITEMS {
                     sent.borrow_mut().push(Instant::now());
                     near.announce(number).await?;
@@ -47,7 +46,7 @@ fn an_item_takes_one_way_between_regions() {
                 Outcome::Ok(())
             };
             let read = async {
-                let mut slowest = Duration::ZERO;
+                let (mut numbers, mut slowest) = (watching.await?, Duration::ZERO);
                 for number in 0..ITEMS {
                     assert_eq!(numbers.next().await, Some(Ok(number)));
                     slowest = slowest.max(sent.borrow()[number as usize].elapsed());

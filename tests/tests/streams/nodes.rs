@@ -1,5 +1,6 @@
 //! Streams on their way between nodes, and between versions of a program.
 
+use futures_util::FutureExt as _;
 use quorate::ReplyStream;
 use quorate::StreamError::{Failed, Interrupted};
 use quorate::prelude::*;
@@ -76,6 +77,39 @@ fn a_stream_can_be_passed_on_until_its_first_poll() {
 }
 
 #[test]
+fn a_stream_whose_first_items_were_copied_is_whole_for_a_reader_in_another_session_or_at_home() {
+    simulate(async || {
+        let world = World::start(true).await;
+        let (_, other) = world.connect::<Room>().await;
+        let numbers: Vec<_> = (0..200).map(|_| 0).chain([1]).collect();
+        for next in [&other, &world.local] {
+            let stream = world.room.slowly(numbers.clone()).await.unwrap();
+            assert!(waits(std::future::pending::<()>()).await);
+            let items = rest(next.pass(stream).await.unwrap()).await;
+            assert!(items.into_iter().eq(numbers.iter().copied().map(Ok)));
+        }
+    });
+}
+
+#[test]
+fn copies_end_at_their_bounds_and_each_item_arrives_once() {
+    simulate(async || {
+        let World { room, .. } = &World::start(true).await;
+        let (sizes, mut streams) = (vec![10, 30_000, 30_000, 30_000, 70_000, 10], Vec::new());
+        // Together, the copies of these streams would be more than their session takes.
+        for _ in 0..100 {
+            streams.push(room.blocks(sizes.clone()).await.unwrap());
+        }
+        for mut stream in streams {
+            for size in &sizes {
+                assert_eq!(stream.next().await.unwrap().unwrap().len() as u32, *size);
+            }
+            assert!(stream.next().now_or_never().is_none());
+        }
+    });
+}
+
+#[test]
 fn a_source_is_dropped_when_its_reader_does_not_come_or_loses_its_node() {
     simulate(async || {
         let World {
@@ -86,6 +120,8 @@ fn a_source_is_dropped_when_its_reader_does_not_come_or_loses_its_node() {
         } = &World::start(true).await;
         let late = room.blocks(vec![1]).await.unwrap();
         outside.sources.closed().await;
+        // Meanwhile the reader's node hears that its copies have ended.
+        assert!(waits(std::future::pending::<()>()).await);
         assert_eq!(rest(late).await, [Err(Interrupted(ExitReason::Gone))]);
 
         let mut silent = room.blocks(vec![]).await.unwrap();

@@ -13,7 +13,7 @@ use super::{NextItem, StreamError};
 use crate::runtime::lock::Mutex;
 
 /// The most items that a reader takes under one lock.
-const LENT_ITEMS_MAX: usize = 64;
+pub(crate) const LENT_ITEMS_MAX: usize = 64;
 
 pub(crate) struct Channel<T> {
     state: Mutex<State<T>>,
@@ -38,6 +38,7 @@ struct State<T> {
 
 impl<T> Channel<T> {
     pub(super) fn new(producer: Arc<Producer>, key: u64, capacity: usize) -> Self {
+        producer.metrics.opened();
         Self {
             state: Mutex::new(State {
                 queue: ItemQueue::new(capacity),
@@ -73,30 +74,61 @@ impl<T> Channel<T> {
         } else {
             self.announce_room(state);
         }
+        if let Poll::Ready(Ok(Some(_))) = next {
+            self.producer.metrics.items.increment(1);
+        }
         next
     }
 
-    /// Gives waiting items to `read` until that returns false, and returns their number. Unlike
+    /// Gives waiting items to `read`, and removes as many as that returns. Unlike
     /// [`poll_next`](Self::poll_next), this does not take the lock for each item.
     pub(crate) fn poll_many(
         &self,
         task: &mut Context<'_>,
-        mut read: impl FnMut(&T) -> bool,
+        read: impl FnOnce(&[T]) -> usize,
     ) -> Poll<NextItem<usize>> {
         let mut items = self.state.lock().queue.lend(LENT_ITEMS_MAX);
         if items.is_empty() {
-            let Some(item) = ready!(self.poll_next(task))? else {
-                return Poll::Ready(Ok(None));
-            };
-            read(&item);
-            return Poll::Ready(Ok(Some(1)));
+            let next = ready!(self.poll_next(task))?;
+            return Poll::Ready(Ok(next.map(|item| read(&[item]))));
         }
-        let last = items.iter().position(|item| !read(item));
-        let count = last.map_or(items.len(), |index| index + 1);
+        let count = read(&items);
         let mut state = self.state.lock();
         state.queue.settle(items.drain(count..));
         self.announce_room(state);
+        self.producer.metrics.items.increment(count as u64);
         Poll::Ready(Ok(Some(count)))
+    }
+
+    /// Shows `read` the first items but `from`, as soon as there are any, and removes none. Returns
+    /// the result of `read`, or 0 once the stream has a reader.
+    pub(crate) fn poll_peek(
+        &self,
+        task: &mut Context<'_>,
+        from: usize,
+        read: impl FnOnce(&[T]) -> usize,
+    ) -> Poll<usize> {
+        /// Puts the items back, also after a panic of `read`.
+        struct Lent<'a, T>(&'a Channel<T>, Vec<T>);
+
+        impl<T> Drop for Lent<'_, T> {
+            fn drop(&mut self) {
+                self.0.change(|queue| queue.settle(self.1.drain(..)));
+            }
+        }
+
+        let mut state = self.state.lock();
+        if state.is_claimed || from >= LENT_ITEMS_MAX {
+            return Poll::Ready(0);
+        }
+        if state.queue.ready() <= from {
+            let earlier = state.reader.replace(task.waker().clone());
+            drop((state, earlier));
+            return Poll::Pending;
+        }
+        let lent = Lent(self, state.queue.lend(LENT_ITEMS_MAX));
+        drop(state);
+        Poll::Ready(read(&lent.1[from..]))
     }
 
     pub(super) fn inspect<R>(&self, look: impl FnOnce(&ItemQueue<T>) -> R) -> R {
@@ -108,9 +140,13 @@ impl<T> Channel<T> {
         let mut state = self.state.lock();
         let was_open = !state.queue.has_ended();
         let result = change(&mut state.queue);
-        let (reader, ends) = (state.reader.take(), was_open && state.queue.has_ended());
+        let (reader, end) = (
+            state.reader.take(),
+            state.queue.end_label().filter(|_| was_open),
+        );
         drop(state);
-        if ends {
+        if let Some(end) = end {
+            self.producer.metrics.ended(end);
             self.producer.forget(self.key);
             self.room.notify_waiters();
             self.ended.notify_waiters();

@@ -17,7 +17,7 @@ mod queue;
 mod reader;
 mod sender;
 
-pub(crate) use self::channel::Channel;
+pub(crate) use self::channel::{Channel, LENT_ITEMS_MAX};
 pub use self::error::{StreamError, StreamSendError};
 pub(crate) use self::producer::Producer;
 pub use self::producer::STREAMS_MAX;

@@ -9,6 +9,7 @@ use crate::header::HeaderRef;
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
+use crate::metrics::StreamMetrics;
 use crate::runtime::lock::Mutex;
 
 /// The greatest number of open streams of one actor.
@@ -17,6 +18,7 @@ pub const STREAMS_MAX: usize = 65_536;
 pub(crate) struct Producer {
     pub(crate) actor: Current,
     pub(crate) system: System,
+    pub(super) metrics: StreamMetrics,
     streams: Mutex<Streams>,
 }
 
@@ -39,6 +41,7 @@ impl Producer {
         let producer = Arc::new(Self {
             actor: Current::of(header),
             system: system.clone(),
+            metrics: StreamMetrics::new(header.type_name()),
             streams: Mutex::default(),
         });
         let watched = Arc::clone(&producer);

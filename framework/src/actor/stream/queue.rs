@@ -18,6 +18,7 @@ pub(super) struct ItemQueue<T> {
     /// Sorted.
     held: VecDeque<u64>,
     end: Option<StreamEnd>,
+    is_cancelled: bool,
 }
 
 impl<T> ItemQueue<T> {
@@ -29,6 +30,7 @@ impl<T> ItemQueue<T> {
             lent: 0,
             held: VecDeque::new(),
             end: None,
+            is_cancelled: false,
         }
     }
 
@@ -44,6 +46,23 @@ impl<T> ItemQueue<T> {
         self.end.is_some()
     }
 
+    /// Returns the word for the end in the metrics.
+    pub(super) fn end_label(&self) -> Option<&'static str> {
+        Some(match self.end.as_ref()? {
+            _ if self.is_cancelled => "cancelled",
+            Ok(()) => "complete",
+            Err(StreamError::Interrupted(_)) => "interrupted",
+            Err(StreamError::TooMany) => "too_many",
+            Err(StreamError::Abandoned | StreamError::Failed(_)) => "abandoned",
+        })
+    }
+
+    /// Returns the number of items before the first held place.
+    pub(super) fn ready(&self) -> usize {
+        let held = self.held.front();
+        held.map_or(self.items.len(), |place| (place - self.first) as usize)
+    }
+
     /// Adds an item, and returns its place.
     pub(super) fn push(&mut self, item: T, is_held: bool) -> Result<u64, StreamSendError<T>> {
         if self.has_ended() {
@@ -55,6 +74,22 @@ impl<T> ItemQueue<T> {
         let place = self.next_place(is_held);
         self.items.push_back(item);
         Ok(place)
+    }
+
+    /// Returns the number of items that the queue would take.
+    pub(super) fn room(&self) -> usize {
+        if self.has_ended() {
+            0
+        } else {
+            self.capacity - self.len()
+        }
+    }
+
+    /// Moves items for which there was [`room`](Self::room) into the queue, unless it has ended.
+    pub(super) fn append(&mut self, items: &mut Vec<T>) {
+        if !self.has_ended() {
+            self.items.extend(items.drain(..));
+        }
     }
 
     /// Adds the end, and returns its place. Only the first end counts.
@@ -85,12 +120,12 @@ impl<T> ItemQueue<T> {
     /// Ends a stream that has lost its reader, and returns all items.
     pub(super) fn cancel(&mut self) -> VecDeque<T> {
         self.held.clear();
-        self.end = Some(Err(StreamError::Abandoned));
+        (self.end, self.is_cancelled) = (Some(Err(StreamError::Abandoned)), true);
         std::mem::take(&mut self.items)
     }
 
     pub(super) fn pop(&mut self) -> Poll<NextItem<T>> {
-        if self.held.front() == Some(&self.first) {
+        if self.held.front() == Some(&self.first) || self.lent > 0 {
             return Poll::Pending;
         }
         if let Some(item) = self.items.pop_front() {
@@ -105,11 +140,7 @@ impl<T> ItemQueue<T> {
     /// Takes up to `count` items that are not held. [`settle`](Self::settle) must follow, unless
     /// there are none.
     pub(super) fn lend(&mut self, count: usize) -> Vec<T> {
-        let ready = self
-            .held
-            .front()
-            .map_or(self.items.len(), |place| (place - self.first) as usize);
-        self.lent = ready.min(count);
+        self.lent = self.ready().min(count);
         self.first += self.lent as u64;
         self.items.drain(..self.lent).collect()
     }

@@ -63,6 +63,36 @@ impl<T: Send + 'static> StreamSender<T> {
         }
     }
 
+    /// Sends up to `count` items from `next`, as long as that has any and the stream has room. Only
+    /// the stream's single sending task may call this. `spare` is empty, and spares an allocation.
+    pub(crate) fn send_ready(
+        &self,
+        count: usize,
+        spare: &mut Vec<T>,
+        next: impl FnMut() -> Option<T>,
+    ) {
+        /// Sends the items, also those before a panic of `next`.
+        struct Burst<'a, T>(&'a StreamSender<T>, &'a mut Vec<T>);
+
+        impl<T> Drop for Burst<'_, T> {
+            fn drop(&mut self) {
+                let Self(sender, items) = self;
+                if !items.is_empty() {
+                    if let Err(expired) = sender.0.producer.check_lease() {
+                        sender.fail(expired);
+                    }
+                    sender.0.change(|queue| queue.append(items));
+                    items.clear();
+                }
+            }
+        }
+
+        let (room, burst) = (self.0.inspect(ItemQueue::room), Burst(self, spare));
+        for item in std::iter::from_fn(next).take(count.min(room)) {
+            burst.1.push(item);
+        }
+    }
+
     /// Ends the stream as complete. The reader gets all items, and then `None`.
     pub fn finish(self) {
         let (gate, end) = (pipeline::running(), self.0.producer.check_lease());

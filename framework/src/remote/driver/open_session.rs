@@ -5,7 +5,7 @@
 //! from either side. When `close` returns, every caller, lookup and watcher has its answer.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, MutexGuard, OnceLock};
+use std::sync::{Arc, MutexGuard, OnceLock, Weak};
 use std::task::Waker;
 use std::time::{Duration, Instant};
 
@@ -27,7 +27,7 @@ use crate::message::{EncodeError, FrameBuf, TooLong};
 use crate::metrics::SessionMetrics;
 use crate::remote::protocol::flow::{Credit, NoCredit};
 use crate::remote::protocol::session::{Handles, NotEntered, Session};
-use crate::remote::streams::SessionStreams;
+use crate::remote::streams::{self, SessionStreams};
 use crate::remote::wire::convert;
 use crate::remote::wire::frame::{Frame, Outcome, Reply, RequestHead};
 use crate::remote::wire::handshake::Features;
@@ -101,7 +101,7 @@ pub(super) enum Head {
 
 impl OpenSession {
     pub(crate) fn new(peer: NodeId, heartbeat: Heartbeat, now: Instant) -> Arc<Self> {
-        Arc::new(Self {
+        Arc::new_cyclic(|session| Self {
             metrics: SessionMetrics::new(&peer.name),
             peer,
             session: Mutex::new(Session::new(now, heartbeat)),
@@ -109,7 +109,7 @@ impl OpenSession {
             ref_form: OnceLock::new(),
             fallback: Mutex::default(),
             writer: Writer::new(),
-            streams: SessionStreams::default(),
+            streams: SessionStreams::new(Weak::clone(session)),
             written: Notify::new(),
             changed: Notify::new(),
             has_system_ended: AtomicBool::new(false),
@@ -139,6 +139,7 @@ impl OpenSession {
         if self.ref_form.set(form).is_ok() && form == Form::Address {
             *outgoing = fallback;
         }
+        self.streams.set_runs(features.reads_runs);
         if features.reads_series {
             outgoing.allow_series();
         }
@@ -455,7 +456,7 @@ impl Answer for OpenSession {
             singleton: token.singleton,
             epoch: token.epoch,
         });
-        let error = match self.send_archive(&head, encode) {
+        let error = match streams::with_copies(self, || self.send_archive(&head, encode)) {
             // A caller whose session has ended knows that already.
             Ok(()) | Err(SendError::Down | SendError::Gone) => return,
             Err(SendError::Full | SendError::Overloaded) => CallError::Overloaded,

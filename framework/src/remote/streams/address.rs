@@ -8,6 +8,7 @@ use rkyv::rancor::{Fallible, Source};
 use rkyv::ser::Writer;
 use rkyv::{Archive, Deserialize, Place, Serialize};
 
+use super::copies;
 use super::receiving::RemoteStream;
 use crate::actor::stream::{ReplyStream, StreamSource};
 use crate::actor::system::System;
@@ -41,6 +42,7 @@ impl<T: Encodable> ReplyStream<T> {
                         .spawn(erased(async move { channel.cancel() }));
                     return Err("too many streams of this node wait for their readers");
                 }
+                copies::note_offer(number, Arc::clone(channel) as _);
                 Ok(ActorAddress::own(system, number))
             }
             (_, StreamSource::Remote(remote)) => {

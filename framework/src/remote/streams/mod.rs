@@ -1,7 +1,8 @@
-//! Streams between nodes (rule W59).
+//! Streams between nodes (rules W59 to W61).
 //!
 //! ```text
 //! reader                                        the actor's node
+//!    |  <------- the reply, copies of the first items   |   until the claim arrives
 //!    |  claim, a call ------------------------------->  |
 //!    |  <---------------------------- batch, batch, ..  |   while there is credit
 //!    |  pull, pull, .. ------------------------------>  |   each gives credit for further bytes
@@ -9,23 +10,29 @@
 //!
 //! address, offers      a stream in a message; the streams that wait for their claims
 //! sending, receiving   the two ends of a claimed stream
+//! copies, arrived      the first items on their way; the batches that wait for their readers
 //! batch, window        the bytes of a batch; the credit that a reader gives            (pure)
 //! ```
 //! These messages enter no mailbox and need no credit of the session, so neither a busy actor nor
 //! a slow reader delays another stream.
 
 mod address;
+mod arrived;
 mod batch;
+mod copies;
 mod offers;
 mod receiving;
 mod sending;
 mod window;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 
+use bytes::Bytes;
+
+pub(super) use self::copies::with_copies;
 pub(super) use self::offers::Offers;
 use super::driver::open_session::OpenSession;
-use super::frame::RequestHead;
+use super::frame::{Frame, RequestHead};
 use super::session::{CALLS_MAX, CloseReason};
 use crate::actor::system::System;
 use crate::message::shape;
@@ -39,15 +46,43 @@ const BATCH: u64 = 2;
 const LIMITED_BATCH: u64 = 3;
 const PULL: u64 = 4;
 const CANCEL: u64 = 5;
+/// The two kinds of batches again, with runs of items in the place of single items.
+const RUNS: u64 = 6;
+const LIMITED_RUNS: u64 = 7;
+const COPY: u64 = 8;
+const COPIES_END: u64 = 9;
 
 /// The most streams in each direction of a session. Each takes one of its calls.
 const SESSION_STREAMS_MAX: usize = CALLS_MAX / 2;
 
 /// The claimed streams of one session.
-#[derive(Default)]
 pub(super) struct SessionStreams {
+    session: Weak<OpenSession>,
+    /// Whether the peer reads runs and copies. Set after the handshake.
+    has_runs: OnceLock<bool>,
     sent: sending::SentStreams,
-    received: Mutex<receiving::ReceivedStreams>,
+    copied: copies::CopiedBytes,
+    received: Mutex<arrived::ReceivedStreams>,
+}
+
+impl SessionStreams {
+    pub(super) fn new(session: Weak<OpenSession>) -> Self {
+        Self {
+            session,
+            has_runs: OnceLock::new(),
+            sent: sending::SentStreams::default(),
+            copied: copies::CopiedBytes::default(),
+            received: Mutex::default(),
+        }
+    }
+
+    pub(super) fn set_runs(&self, has_runs: bool) {
+        self.has_runs.get_or_init(|| has_runs);
+    }
+
+    fn has_runs(&self) -> bool {
+        self.has_runs.get() == Some(&true)
+    }
 }
 
 /// Handles a message with the id of streams.
@@ -57,11 +92,12 @@ pub(super) fn handle(session: &Arc<OpenSession>, system: &System, head: &Request
     let violation = |rule| session.close(CloseReason::Violation(rule));
     match (head.shape, head.request, body) {
         (CLAIM, 1.., _) => sending::begin(session, system, head, body),
-        (BATCH | LIMITED_BATCH, 0, _) => {
-            if !receiving::accept(session, system, head, body) {
+        (BATCH | LIMITED_BATCH | RUNS | LIMITED_RUNS | COPY, 0, _) => {
+            if !arrived::accept(session, system, head, body) {
                 violation("items of a stream without credit");
             }
         }
+        (COPIES_END, 0, []) => drop(streams.received.lock().take_copies(head.target)),
         (PULL, 0, &[a, b, c, d]) => streams
             .sent
             .grant(head.target, u32::from_le_bytes([a, b, c, d])),
@@ -70,6 +106,16 @@ pub(super) fn handle(session: &Arc<OpenSession>, system: &System, head: &Request
             system.nodes().offers.withdraw(head.target);
         }
         _ => violation("a message of a stream that is not valid"),
+    }
+}
+
+/// Sends a message that has neither items nor an answer.
+fn cast(session: &OpenSession, kind: u64, stream: u64, body: &[u8]) {
+    if session.is_open() {
+        session.send_frame(&Frame::Request {
+            head: cast_head(kind, stream),
+            archive: Bytes::copy_from_slice(body),
+        });
     }
 }
 

@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use tokio::task::AbortHandle;
 
-use crate::actor::request::node_link::Encode;
+use super::batch::{Items, Run};
+use super::copies::Copying;
 use crate::actor::stream::{Channel, NextItem, Producer};
-use crate::message::codec::{Codec, Coded};
+use crate::message::Encodable;
+use crate::message::codec::Codec;
 use crate::message::schema::OwnSchema;
-use crate::message::{Encodable, encode};
 use crate::runtime::erased::erased;
 use crate::runtime::lock::Mutex;
 
@@ -22,8 +23,15 @@ const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most streams of one node that wait for their readers.
 const OFFERS_MAX: usize = 1 << 18;
 
-/// A stream, and the task that withdraws it.
-type Offer = (Arc<dyn OfferedStream>, AbortHandle);
+struct Offer {
+    stream: Arc<dyn OfferedStream>,
+    /// The task that withdraws the offer.
+    timer: AbortHandle,
+    copying: Option<Copying>,
+}
+
+/// Writes some of the items that it gets, from the first one on, and returns their number.
+pub(super) type WriteItems<'a> = &'a mut dyn FnMut(&dyn Items) -> usize;
 
 /// The offers of one node, by their random numbers.
 #[derive(Default)]
@@ -37,12 +45,11 @@ pub(super) trait OfferedStream: Any + Send + Sync {
     fn method(&self) -> &'static str;
     fn schema(&self) -> &'static OwnSchema;
 
-    /// Gives the encoders of waiting items to `write` until that returns false, and counts them.
-    fn poll_write(
-        &self,
-        task: &mut Context<'_>,
-        write: &mut dyn FnMut(Encode<'_>) -> bool,
-    ) -> Poll<NextItem<usize>>;
+    /// See [`Channel::poll_many`].
+    fn poll_write(&self, task: &mut Context<'_>, write: WriteItems<'_>) -> Poll<NextItem<usize>>;
+
+    /// See [`Channel::poll_peek`].
+    fn poll_copy(&self, task: &mut Context<'_>, from: usize, write: WriteItems<'_>) -> Poll<usize>;
 }
 
 impl Offers {
@@ -58,28 +65,39 @@ impl Offers {
                 tokio::time::sleep(CLAIM_TIMEOUT).await;
                 system.nodes().offers.withdraw(number);
             }));
-            (stream, timer.abort_handle())
+            Offer {
+                stream,
+                timer: timer.abort_handle(),
+                copying: None,
+            }
         });
         true
     }
 
     pub(super) fn get(&self, number: u64) -> Option<Arc<dyn OfferedStream>> {
-        self.0
-            .lock()
-            .get(&number)
-            .map(|(stream, _)| Arc::clone(stream))
+        self.0.lock().get(&number).map(|it| Arc::clone(&it.stream))
     }
 
-    /// Returns the stream if it has no other reader.
-    pub(super) fn claim(&self, number: u64) -> Option<Arc<dyn OfferedStream>> {
-        let (stream, timer) = self.0.lock().remove(&number)?;
-        timer.abort();
-        stream.claim().then_some(stream)
+    /// Begins to send copies of a stream's first items, unless the stream has been claimed.
+    pub(super) fn copy(&self, number: u64, begin: impl FnOnce() -> Copying) {
+        if let Some(offer) = self.0.lock().get_mut(&number) {
+            offer.copying.get_or_insert_with(begin);
+        }
+    }
+
+    /// Returns the stream if it has no other reader, with the task that sends its copies.
+    pub(super) fn claim(&self, number: u64) -> Option<(Arc<dyn OfferedStream>, Option<Copying>)> {
+        let offer = self.0.lock().remove(&number)?;
+        offer.timer.abort();
+        offer
+            .stream
+            .claim()
+            .then_some((offer.stream, offer.copying))
     }
 
     /// Cancels a stream, unless it has a reader.
     pub(super) fn withdraw(&self, number: u64) {
-        if let Some(stream) = self.claim(number) {
+        if let Some((stream, _)) = self.claim(number) {
             stream.cancel();
         }
     }
@@ -106,13 +124,11 @@ impl<T: Encodable> OfferedStream for Channel<T> {
         T::Codec::SCHEMA.own()
     }
 
-    fn poll_write(
-        &self,
-        task: &mut Context<'_>,
-        write: &mut dyn FnMut(Encode<'_>) -> bool,
-    ) -> Poll<NextItem<usize>> {
-        self.poll_many(task, |item| {
-            write(&mut |buf| encode(&Coded::<T, T::Codec>::new(item), buf))
-        })
+    fn poll_write(&self, task: &mut Context<'_>, write: WriteItems<'_>) -> Poll<NextItem<usize>> {
+        self.poll_many(task, |items| write(&Run(items)))
+    }
+
+    fn poll_copy(&self, task: &mut Context<'_>, from: usize, write: WriteItems<'_>) -> Poll<usize> {
+        self.poll_peek(task, from, |items| write(&Run(items)))
     }
 }

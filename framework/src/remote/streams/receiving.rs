@@ -1,18 +1,18 @@
 //! The reader of a stream whose actor is on another node. It has no task: the session keeps the
 //! batches, and the reader's polls decode them and send the pulls.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker, ready};
+use std::task::{Context, Poll, ready};
 
-use bytes::Bytes;
+use rkyv::de::Pool;
 use rkyv::rancor::Error;
-use rkyv::util::AlignedVec;
 use tokio::sync::oneshot;
 
-use super::window::Window;
-use super::{CANCEL, CLAIM, ID, LIMITED_BATCH, PULL, SESSION_STREAMS_MAX, batch, cast_head};
+use super::arrived::Batch;
+use super::batch::{self, ArchivedRun};
+use super::{CANCEL, CLAIM, ID, PULL, cast, copies};
 use crate::actor::request::node_link::{
     MessageHead, NodeLink as _, ReceivedReply, RequestId, SendError,
 };
@@ -22,33 +22,14 @@ use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
-use crate::message::codec::Codec;
+use crate::message::codec::{Codec, Unarchiver};
+use crate::message::schema::OwnSchema;
 use crate::message::{Body, Encodable};
-use crate::remote::driver::open_session::OpenSession;
 use crate::remote::driver::session_link::SessionLink;
-use crate::remote::frame::{Frame, RequestHead};
 
 const NODE_DOWN: StreamError = StreamError::Interrupted(ExitReason::NodeDown);
 const GONE: StreamError = StreamError::Interrupted(ExitReason::Gone);
 const SUPERSEDED: StreamError = StreamError::Interrupted(ExitReason::LeaseExpired);
-
-/// The streams that this end of a session reads.
-#[derive(Default)]
-pub(super) struct ReceivedStreams {
-    by_number: BTreeMap<u64, Arrived>,
-    /// The sum of the growth of their windows.
-    growth: usize,
-}
-
-/// The batches that wait for one reader. The window bounds them.
-struct Arrived {
-    /// Each batch, and whether it has used up the sender's credit.
-    batches: VecDeque<(AlignedVec<16>, bool)>,
-    window: Window,
-    /// Whether the next batch came after news of a later holder of the actor's lease.
-    is_superseded: bool,
-    reader: Option<Waker>,
-}
 
 pub(super) struct RemoteStream<T> {
     system: System,
@@ -69,42 +50,6 @@ struct Claim {
     call: Option<RequestId>,
     answer: oneshot::Receiver<Result<ReceivedReply, Failure>>,
     end: Option<StreamEnd>,
-}
-
-/// Keeps a batch for its reader. Returns false if the sender had no credit.
-pub(super) fn accept(
-    session: &OpenSession,
-    system: &System,
-    head: &RequestHead,
-    body: &[u8],
-) -> bool {
-    // A copy, because a small batch would keep the whole receive buffer in memory.
-    let mut items = AlignedVec::with_capacity(body.len());
-    items.extend_from_slice(body);
-    let token = FencingToken {
-        singleton: head.singleton,
-        epoch: head.epoch,
-    };
-    let mut streams = session.streams.received.lock();
-    let Some(stream) = streams.by_number.get_mut(&head.target) else {
-        // The batch has crossed a cancellation.
-        return true;
-    };
-    if !stream.window.handle_arrival(batch::cost(body.len())) {
-        return false;
-    }
-    stream.is_superseded |= !system.highest().admit(token);
-    if !stream.is_superseded {
-        stream
-            .batches
-            .push_back((items, head.shape == LIMITED_BATCH));
-    }
-    let reader = stream.reader.take();
-    drop(streams);
-    if let Some(reader) = reader {
-        reader.wake();
-    }
-    true
 }
 
 impl<T> RemoteStream<T> {
@@ -134,11 +79,8 @@ impl<T: Encodable> RemoteSource<T> for RemoteStream<T> {
                 claim
             } else {
                 let link = self.link.clone().ok_or(NODE_DOWN)?;
-                self.claim.insert(Claim::send(
-                    link,
-                    self.number,
-                    &T::Codec::SCHEMA.own().text,
-                )?)
+                self.claim
+                    .insert(Claim::send(link, self.number, T::Codec::SCHEMA.own())?)
             };
             let Some(batch) = ready!(claim.poll_batch(task))? else {
                 return Poll::Ready(Ok(None));
@@ -159,13 +101,13 @@ impl<T> Drop for RemoteStream<T> {
     fn drop(&mut self) {
         // A copy of this stream may have a reader in the same session.
         if let (Some(link), None, false) = (&self.link, &self.claim, self.is_passed_on)
-            && !link
+            && link
                 .session()
                 .streams
                 .received
                 .lock()
-                .by_number
-                .contains_key(&self.number)
+                .get(self.number)
+                .is_none()
         {
             cast(link.session(), CANCEL, self.number, &[]);
         }
@@ -176,9 +118,10 @@ impl Claim {
     fn send(
         link: Arc<SessionLink>,
         number: u64,
-        schema: &'static str,
+        schema: &'static OwnSchema,
     ) -> Result<Self, StreamError> {
-        link.session().streams.received.lock().add(number)?;
+        let hash = copies::hash_of(schema);
+        link.session().streams.received.lock().claim(number, hash)?;
         let (reply, answer) = oneshot::channel();
         let mut claim = Self {
             link,
@@ -195,7 +138,7 @@ impl Claim {
             deadline: None,
             trace: None,
         };
-        let schema = Body::new(schema.into());
+        let schema = Body::new(schema.text.as_str().into());
         let sent = claim
             .link
             .send(head, &mut |buf| buf.append_archive(&schema), Some(reply));
@@ -206,7 +149,7 @@ impl Claim {
         Ok(claim)
     }
 
-    fn poll_batch(&mut self, task: &mut Context<'_>) -> Poll<NextItem<AlignedVec<16>>> {
+    fn poll_batch(&mut self, task: &mut Context<'_>) -> Poll<NextItem<Batch>> {
         // In this order, because all batches have arrived once the end has.
         if self.end.is_none()
             && let Poll::Ready(answer) = Pin::new(&mut self.answer).poll(task)
@@ -221,9 +164,8 @@ impl Claim {
         }
         let session = self.link.session();
         let mut streams = session.streams.received.lock();
-        let ReceivedStreams { by_number, growth } = &mut *streams;
-        let stream = by_number.get_mut(&self.number).ok_or(GONE)?;
-        let Some((items, was_limited)) = stream.batches.pop_front() else {
+        let Some((items, credit)) = streams.next_batch(self.number) else {
+            let stream = streams.get(self.number).ok_or(GONE)?;
             let end = stream
                 .is_superseded
                 .then_some(Err(SUPERSEDED))
@@ -232,9 +174,6 @@ impl Claim {
             drop((streams, earlier));
             return end.map_or(Poll::Pending, |end| Poll::Ready(end.map(|()| None)));
         };
-        let credit = stream
-            .window
-            .handle_read(batch::cost(items.len()), was_limited, growth);
         drop(streams);
         if let Some(credit) = credit {
             cast(session, PULL, self.number, &(credit as u32).to_le_bytes());
@@ -254,46 +193,31 @@ impl Drop for Claim {
     }
 }
 
-impl ReceivedStreams {
-    fn add(&mut self, number: u64) -> Result<(), StreamError> {
-        if self.by_number.contains_key(&number) {
-            return Err(GONE);
-        }
-        if self.by_number.len() >= SESSION_STREAMS_MAX {
-            return Err(StreamError::TooMany);
-        }
-        let stream = Arrived {
-            batches: VecDeque::new(),
-            window: Window::new(),
-            is_superseded: false,
-            reader: None,
-        };
-        self.by_number.insert(number, stream);
-        Ok(())
-    }
-
-    fn remove(&mut self, number: u64) -> Option<Arrived> {
-        self.by_number
-            .remove(&number)
-            .inspect(|it| self.growth -= it.window.growth())
-    }
-}
-
 /// Validates and reads the items of a batch, up to the first one that is not valid.
-fn decode<T: Encodable>(bytes: &[u8], items: &mut VecDeque<Option<T>>) {
+fn decode<T: Encodable>(batch: &Batch, items: &mut VecDeque<Option<T>>) {
     let mut at = 0;
-    while at < bytes.len() && items.back().is_none_or(Option::is_some) {
-        let archived = batch::take(bytes, &mut at).and_then(|it| rkyv::access::<_, Error>(it).ok());
-        items.push_back(archived.and_then(|it| T::Codec::read_whole(it).ok()));
-    }
-}
-
-fn cast(session: &OpenSession, kind: u64, number: u64, body: &[u8]) {
-    if session.is_open() {
-        session.send_frame(&Frame::Request {
-            head: cast_head(kind, number),
-            archive: Bytes::copy_from_slice(body),
+    while at < batch.archives.len() {
+        let read = batch::take(&batch.archives, &mut at).and_then(|archive| {
+            let all = if !batch.has_runs() {
+                std::slice::from_ref(rkyv::access::<_, Error>(archive).ok()?)
+            } else if batch::is_short_run(archive) {
+                rkyv::access::<ArchivedRun<T>, Error>(archive)
+                    .ok()?
+                    .as_slice()
+            } else {
+                return None;
+            };
+            let mut shared = Pool::new();
+            for item in all {
+                items.push_back(Some(
+                    T::Codec::read(item, Unarchiver::wrap(&mut shared)).ok()?,
+                ));
+            }
+            Some(())
         });
+        if read.is_none() {
+            return items.push_back(None);
+        }
     }
 }
 

@@ -10,13 +10,16 @@ use rkyv::util::AlignedVec;
 use tokio::sync::watch;
 use tokio::task::coop::consume_budget;
 
+use super::batch::{self, ITEM_BYTES_MAX, Items, RUN_BYTES_MAX, RunLength};
+use super::copies::Copying;
 use super::offers::OfferedStream;
-use super::{BATCH, LIMITED_BATCH, SESSION_STREAMS_MAX, batch, cast_head, window};
+use super::{BATCH, LIMITED_BATCH, LIMITED_RUNS, RUNS, SESSION_STREAMS_MAX, cast_head, window};
 use crate::actor::request::node_link::{Encode, RequestId, archived};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::stream::{StreamEnd, StreamError};
 use crate::actor::system::System;
+use crate::lease::fencing::FencingToken;
 use crate::message::schema::{Conversion, Layout, Mismatch};
 use crate::message::{Body, EncodeError};
 use crate::remote::driver::open_session::OpenSession;
@@ -56,6 +59,12 @@ struct Transfer {
     number: u64,
     /// Set if the reader has another version of the items' type.
     conversion: Option<Conversion>,
+    /// Set unless each item needs an archive of its own.
+    runs: Option<RunLength>,
+    /// The number of items at the head of the queue that the reader has as copies.
+    copied: usize,
+    /// The length of the last batch. The next one is likely to need as much memory.
+    last_length: usize,
 }
 
 impl SentStreams {
@@ -87,7 +96,7 @@ pub(super) fn begin(
 ) {
     let (number, request) = (head.target, head.request);
     let mut port = RemotePort::new(Arc::clone(session) as _, RequestId(request));
-    let Some(stream) = system.nodes().offers.claim(number) else {
+    let Some((stream, copying)) = system.nodes().offers.claim(number) else {
         return port.fail(Failure::Refused(Refusal::Gone));
     };
     let mut transfer = Transfer {
@@ -95,6 +104,9 @@ pub(super) fn begin(
         session: Arc::clone(session),
         number,
         conversion: None,
+        runs: session.streams.has_runs().then(RunLength::new),
+        copied: 0,
+        last_length: 0,
     };
     let granted = transfer
         .compare(schema)
@@ -104,11 +116,12 @@ pub(super) fn begin(
         Err(error) => return port.fail(failure(error)),
     };
     tokio::spawn(erased(async move {
-        let sending = transfer.run(request, granted.clone());
+        let closed = transfer.session.until_closed();
+        let sending = transfer.run(request, granted.clone(), copying);
         tokio::select! {
             biased;
             _ = granted.wait_for(|_| false) => {}
-            () = transfer.session.until_closed() => {}
+            () = closed => {}
             end = sending => if let Err(error) = end {
                 port.fail(failure(error));
             }
@@ -124,14 +137,27 @@ impl Transfer {
             let reader = Layout::parse(&String::from_utf8_lossy(reader));
             let conversion = reader.and_then(|it| Conversion::between(&own.layout, &it));
             self.conversion = Some(conversion.map_err(|why| self.report(why))?);
+            self.runs = None;
         }
         Ok(())
     }
 
     /// Sends all items, and the reply to the claim if the stream is complete.
-    async fn run(&self, request: u64, mut granted: watch::Receiver<u64>) -> StreamEnd {
-        let (token, mut spent) = (self.stream.producer().actor.header().token(), 0);
-        let (singleton, epoch) = (token.singleton, token.epoch);
+    async fn run(
+        &mut self,
+        request: u64,
+        mut granted: watch::Receiver<u64>,
+        copying: Option<Copying>,
+    ) -> StreamEnd {
+        if let Some(copying) = copying {
+            let copied = copying
+                .end(&self.session)
+                .await
+                .ok_or(StreamError::Abandoned)?;
+            // A reader of another type has ignored the copies.
+            self.copied = if self.conversion.is_none() { copied } else { 0 };
+        }
+        let mut spent = 0;
         loop {
             granted
                 .wait_for(|it| *it > spent)
@@ -145,33 +171,25 @@ impl Transfer {
             .await;
             if !items.is_empty() {
                 spent += batch::cost(items.len()) as u64;
-                let kind = if spent < *granted.borrow() {
-                    BATCH
-                } else {
-                    LIMITED_BATCH
+                self.last_length = items.len().min(2 * batch::FULL_BYTES);
+                let kind = match (self.runs.is_some(), spent < *granted.borrow()) {
+                    (true, true) => RUNS,
+                    (true, false) => LIMITED_RUNS,
+                    (false, true) => BATCH,
+                    (false, false) => LIMITED_BATCH,
                 };
-                let head = RequestHead {
-                    singleton,
-                    epoch,
-                    ..cast_head(kind, self.number)
-                };
-                self.append(|outgoing| {
-                    outgoing.request(&head, |frame| {
-                        frame.extend_from_slice(&items);
-                        Ok(())
-                    })
-                })
-                .await;
+                send_items(&self.session, &*self.stream, (kind, self.number), &items).await;
             }
             if let Some(end) = end {
                 end?;
+                let FencingToken { singleton, epoch } =
+                    self.stream.producer().actor.header().token();
                 let head = Reply {
                     request,
                     singleton,
                     epoch,
                 };
-                self.append(|outgoing| outgoing.reply(&head, |_| Ok(())))
-                    .await;
+                append(&self.session, |outgoing| outgoing.reply(&head, |_| Ok(()))).await;
                 return Ok(());
             }
             consume_budget().await;
@@ -181,19 +199,24 @@ impl Transfer {
     /// Adds items until the batch has this length. Ready as soon as there is an item or the end,
     /// except that a producer in a burst gets a turn to fill its queue again.
     fn poll_batch(
-        &self,
+        &mut self,
         items: &mut AlignedVec<16>,
         length: usize,
         task: &mut Context<'_>,
     ) -> Poll<Option<StreamEnd>> {
-        let mut added = 0;
+        let (stream, mut added) = (Arc::clone(&self.stream), 0);
         while items.len() < length {
             let mut failure = None;
-            let polled = self.stream.poll_write(task, &mut |item| {
-                if let Err(error) = self.write(item, items) {
-                    failure = Some(error);
+            let polled = stream.poll_write(task, &mut |waiting| {
+                items.reserve(std::mem::take(&mut self.last_length));
+                let mut at = std::mem::take(&mut self.copied).min(waiting.count());
+                while at < waiting.count() && items.len() < length && failure.is_none() {
+                    match self.write((waiting, at), items) {
+                        Ok(count) => at += count,
+                        Err(error) => failure = Some(error),
+                    }
                 }
-                failure.is_none() && items.len() < length
+                at
             });
             if let Some(error) = failure {
                 return Poll::Ready(Some(Err(error)));
@@ -212,30 +235,28 @@ impl Transfer {
         Poll::Ready(None)
     }
 
-    fn write(&self, item: Encode<'_>, items: &mut AlignedVec<16>) -> Result<(), StreamError> {
+    /// Appends the next archive, and returns the number of its items.
+    fn write(
+        &mut self,
+        (waiting, at): (&dyn Items, usize),
+        items: &mut AlignedVec<16>,
+    ) -> Result<usize, StreamError> {
         let failed = |error: EncodeError| StreamError::Failed(CallError::reply_not_encoded(&error));
+        if let Some(runs) = &mut self.runs {
+            return runs
+                .push(items, (waiting, at), RUN_BYTES_MAX)
+                .map_err(failed);
+        }
+        let item: Encode<'_> = &mut |buf| waiting.write_item(at, buf);
         let Some(conversion) = &self.conversion else {
-            return batch::push(items, item).map_err(failed);
+            return batch::push(items, ITEM_BYTES_MAX, item)
+                .map(|()| 1)
+                .map_err(failed);
         };
         let own = Body::from_buf(archived(item).map_err(failed)?);
         let converted = conversion.apply(&own).map_err(|why| self.report(why))?;
-        batch::push(items, |buf| buf.append_archive(&converted)).map_err(failed)
-    }
-
-    /// Appends a frame to the send buffer, as soon as that has room for streams.
-    async fn append(&self, frame: impl Fn(&mut Outgoing) -> Result<(), AppendError<Infallible>>) {
-        let mut buffered = self.session.streams.sent.buffered.lock().await;
-        loop {
-            let written = self.session.written.notified();
-            if self
-                .session
-                .append(|outgoing| buffered.add(outgoing, &frame))
-                .is_ok()
-            {
-                return;
-            }
-            written.await;
-        }
+        let pushed = batch::push(items, ITEM_BYTES_MAX, |buf| buf.append_archive(&converted));
+        pushed.map(|()| 1).map_err(failed)
     }
 
     fn report(&self, why: Mismatch) -> StreamError {
@@ -276,6 +297,46 @@ impl Buffered {
             .push_back((written + after as u64, after - before));
         self.bytes += after - before;
         Ok(())
+    }
+}
+
+/// Sends a message of this kind and stream number, with the fencing token of the stream's actor.
+pub(super) async fn send_items(
+    session: &OpenSession,
+    stream: &dyn OfferedStream,
+    (kind, number): (u64, u64),
+    items: &[u8],
+) {
+    let FencingToken { singleton, epoch } = stream.producer().actor.header().token();
+    let head = RequestHead {
+        singleton,
+        epoch,
+        ..cast_head(kind, number)
+    };
+    let frame = |outgoing: &mut Outgoing| {
+        outgoing.request(&head, |frame| {
+            frame.extend_from_slice(items);
+            Ok(())
+        })
+    };
+    append(session, frame).await;
+}
+
+/// Appends a frame to the send buffer, as soon as that has room for streams.
+async fn append(
+    session: &OpenSession,
+    frame: impl Fn(&mut Outgoing) -> Result<(), AppendError<Infallible>>,
+) {
+    let mut buffered = session.streams.sent.buffered.lock().await;
+    loop {
+        let written = session.written.notified();
+        if session
+            .append(|outgoing| buffered.add(outgoing, &frame))
+            .is_ok()
+        {
+            return;
+        }
+        written.await;
     }
 }
 

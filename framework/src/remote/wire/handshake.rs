@@ -36,6 +36,8 @@ const REF_NAMES: u8 = 1;
 const SERIES: u8 = 2;
 /// The feature of an end that sends credit for casts, and keeps to that of its peer.
 const FLOW_CONTROL: u8 = 4;
+/// The feature of an end that reads runs and copies of the items of streams.
+const RUNS: u8 = 8;
 
 /// One end's description of itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,9 +101,9 @@ impl Hello {
     }
 }
 
-/// Puts the features of this end into the body of a `Hello` or a `HelloAck` (W40, W46 and W48).
+/// Puts the features of this end into the body of a `Hello` or a `HelloAck` (W40, W46, W48, W60).
 pub(crate) fn with_features(mut body: Vec<u8>) -> Vec<u8> {
-    body[FEATURES_AT] |= REF_NAMES | SERIES | FLOW_CONTROL;
+    body[FEATURES_AT] |= REF_NAMES | SERIES | FLOW_CONTROL | RUNS;
     body
 }
 
@@ -111,6 +113,7 @@ pub(crate) struct Features {
     pub(crate) ref_form: Form,
     pub(crate) reads_series: bool,
     pub(crate) has_flow_control: bool,
+    pub(crate) reads_runs: bool,
 }
 
 impl Features {
@@ -125,6 +128,7 @@ impl Features {
             },
             reads_series: has(SERIES),
             has_flow_control: has(FLOW_CONTROL),
+            reads_runs: has(RUNS),
         }
     }
 }

@@ -224,3 +224,33 @@ async fn nodes_that_come_and_go_leave_no_series_of_their_own() {
     let many = series_after("old-", 32).await;
     assert_eq!(series_after("new-", 3).await, many);
 }
+
+/// Streams numbers.
+#[actor]
+#[derive(Default)]
+pub struct Feed;
+
+#[actor(name = "metrics::Feed")]
+impl Feed {
+    /// Returns the numbers below `count`.
+    pub fn numbers(&mut self, count: u64, cx: &mut Context<Self>) -> quorate::ReplyStream<u64> {
+        cx.stream(futures_util::stream::iter(0..count))
+    }
+}
+
+#[tokio::test]
+async fn streams_are_counted_with_their_items_and_their_ends() {
+    LazyLock::force(&RECORDER);
+    let feed = System::new("feeds").spawn(Feed::spec()).await.unwrap();
+    let (mut short, long) = (
+        feed.numbers(3).await.unwrap(),
+        feed.numbers(1_000).await.unwrap(),
+    );
+    while short.next().await.is_some() {}
+    let of = |name, end| value(name, &["metrics::Feed", end]) as i64;
+    let ends = || ["complete", "cancelled"].map(|end| of("quorate_stream_ends_total", end));
+    assert_eq!((of("quorate_streams_open", ""), ends()), (1, [1, 0]));
+    drop(long);
+    assert_eq!((of("quorate_streams_open", ""), ends()), (0, [1, 1]));
+    assert_eq!(of("quorate_stream_items_total", ""), 3);
+}

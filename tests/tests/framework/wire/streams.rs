@@ -1,4 +1,4 @@
-//! A peer that writes the messages of a stream itself (W59).
+//! A peer that writes the messages of a stream itself (W59 to W61).
 
 use futures_util::StreamExt as _;
 use proptest::prelude::RngExt as _;
@@ -22,10 +22,14 @@ impl Sink {
     }
 }
 
-fn batch(stream: u64, bytes: &[u8]) -> Frame {
+const TEXT: &str = "twenty-four bytes of it.";
+const BATCH: u64 = 2;
+const COPY: u64 = 8;
+
+fn message(kind: u64, stream: u64, bytes: &[u8]) -> Frame {
     let head = RequestHead {
         id: shape::message_id("quorate", "stream"),
-        shape: 2,
+        shape: kind,
         ..cast_head(stream)
     };
     Frame::Request {
@@ -36,6 +40,27 @@ fn batch(stream: u64, bytes: &[u8]) -> Frame {
 
 #[tokio::test]
 async fn damaged_batches_end_their_stream_and_batches_without_credit_the_session() {
+    let text = TEXT.to_owned();
+    let item = [&32_u128.to_le_bytes(), Archive::of(&text).as_bytes()].concat();
+    damage_and_flood(BATCH, &[], &item.repeat(2)).await;
+}
+
+#[tokio::test]
+async fn damaged_copies_end_their_stream_and_too_many_the_session() {
+    let run = Archive::of(&vec![TEXT.to_owned(); 2]);
+    let length = run.as_bytes().len() as u128;
+    let schema = u128::from(shape::start("string")).to_le_bytes();
+    damage_and_flood(
+        COPY,
+        &schema,
+        &[&length.to_le_bytes(), run.as_bytes()].concat(),
+    )
+    .await;
+}
+
+/// Sends messages of this kind, which begin with `prefix`. The bytes of `valid` have two items.
+async fn damage_and_flood(kind: u64, prefix: &[u8], valid: &[u8]) {
+    let batch = |stream, bytes: &[u8]| message(kind, stream, &[prefix, bytes].concat());
     let (system, (sender, mut streams)) = (System::new("sink"), mpsc::channel(1));
     let spec = Sink::spec_with(move || Sink(sender.clone()));
     system.spawn(spec.name(Name::new("sink"))).await.unwrap();
@@ -75,18 +100,15 @@ async fn damaged_batches_end_their_stream_and_batches_without_credit_the_session
         }
     };
 
-    let text = "twenty-four bytes of it.".to_owned();
-    let valid = [&32_u128.to_le_bytes(), Archive::of(&text).as_bytes()]
-        .concat()
-        .repeat(2);
+    let text = TEXT.to_owned();
     let (mut dice, mut refused) = (TestRng::deterministic_rng(RngAlgorithm::ChaCha), 0);
     for number in 1..300 {
         let (stream, claim) = open(&mut peer, number).await;
-        let mut damaged = valid.clone();
+        let mut damaged = valid.to_vec();
         damaged[dice.random_range(0..valid.len())] = dice.random();
         damaged.truncate(dice.random_range(0..3 * valid.len()));
         for frame in [
-            batch(number, &valid),
+            batch(number, valid),
             batch(number, &damaged),
             reply(claim, ""),
         ] {
@@ -102,7 +124,7 @@ async fn damaged_batches_end_their_stream_and_batches_without_credit_the_session
     assert!(refused > 100, "{refused}");
 
     let _unread = open(&mut peer, 300).await;
-    for bytes in [valid.repeat(700), valid] {
+    for bytes in [valid.repeat(800), valid.to_vec()] {
         peer.send(&batch(300, &bytes)).await;
     }
     assert!(peer.goodbye().await.contains("without credit"));

@@ -1,0 +1,193 @@
+//! Sends copies of a stream's first items behind its reply, so that they wait for no claim (S17).
+//!
+//! The items stay in their queue. If the claim comes through the same session, the transfer leaves
+//! out those that were copied. Any other reader gets all of them.
+
+use std::cell::Cell;
+use std::future::{pending, poll_fn};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use rkyv::util::AlignedVec;
+use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
+
+use super::batch::{self, RunLength};
+use super::offers::OfferedStream;
+use super::{COPIES_END, COPY, cast, sending};
+use crate::message::schema::OwnSchema;
+use crate::message::shape;
+use crate::remote::driver::open_session::OpenSession;
+use crate::runtime::erased::erased;
+
+/// The most that the copies of one stream may cost.
+pub(super) const STREAM_BYTES_MAX: usize = 64 << 10;
+/// The most that the copies of all unclaimed streams of a session may cost.
+pub(super) const SESSION_BYTES_MAX: usize = 4 << 20;
+/// The bytes before the run of a copy: the hash of the items' schema, and zeros.
+pub(super) const HEAD_BYTES: usize = 16;
+
+thread_local! {
+    /// The traits of rkyv have no parameter by which a stream could say that it is in a reply.
+    static REPLY: Cell<Reply> = const { Cell::new(Reply::None) };
+    /// The stream of [`Reply::WithStream`]. Other replies do not pay for this value's destructor.
+    static STREAM: Cell<Option<(u64, Arc<dyn OfferedStream>)>> = const { Cell::new(None) };
+}
+
+/// The reply that this thread archives.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reply {
+    None,
+    Plain,
+    WithStream,
+}
+
+/// The cost of the copies that a session's peer keeps.
+#[derive(Default)]
+pub(super) struct CopiedBytes(AtomicUsize);
+
+/// The task that copies the items of one stream. Dropping this ends the task.
+pub(super) struct Copying {
+    session: Arc<OpenSession>,
+    stop: oneshot::Sender<()>,
+    /// Returns the number of items that it has sent.
+    task: JoinHandle<usize>,
+}
+
+/// The state of that task. Dropping this lets the peer drop the copies that it has not claimed.
+struct Copier {
+    stream: Arc<dyn OfferedStream>,
+    session: Arc<OpenSession>,
+    number: u64,
+    items: usize,
+    cost: usize,
+}
+
+/// Sends a reply by `send`. Copies follow if it has a stream, and of several for the first one.
+#[inline]
+pub(in crate::remote) fn with_copies<E>(
+    session: &OpenSession,
+    send: impl FnOnce() -> Result<(), E>,
+) -> Result<(), E> {
+    REPLY.set(Reply::Plain);
+    let sent = send();
+    if REPLY.replace(Reply::None) == Reply::WithStream {
+        begin(session, sent.is_ok());
+    }
+    sent
+}
+
+/// Notes that a stream is being archived.
+pub(super) fn note_offer(number: u64, stream: Arc<dyn OfferedStream>) {
+    if REPLY.get() == Reply::Plain && STREAM.try_with(|it| it.set(Some((number, stream)))).is_ok() {
+        REPLY.set(Reply::WithStream);
+    }
+}
+
+/// Returns the number by which a reader knows whether copies have its own type.
+pub(super) fn hash_of(schema: &OwnSchema) -> u64 {
+    shape::start(&schema.text)
+}
+
+#[cold]
+fn begin(session: &OpenSession, is_sent: bool) {
+    let (stream, streams) = (STREAM.take(), &session.streams);
+    let session = streams
+        .session
+        .upgrade()
+        .filter(|_| is_sent && streams.has_runs());
+    let Some(((number, stream), session)) = stream.zip(session) else {
+        return;
+    };
+    let system = stream.producer().system.clone();
+    system.nodes().offers.copy(number, || {
+        let (stop, stopped) = oneshot::channel();
+        let copier = Copier {
+            stream,
+            session: Arc::clone(&session),
+            number,
+            items: 0,
+            cost: 0,
+        };
+        let task = system.runtime().spawn(erased(copier.run(stopped)));
+        Copying {
+            session,
+            stop,
+            task,
+        }
+    });
+}
+
+impl Copying {
+    /// Ends the task, and returns the number of items that it has sent through `session`. `None` if
+    /// the archiving of an item has panicked.
+    pub(super) async fn end(self, session: &Arc<OpenSession>) -> Option<usize> {
+        drop(self.stop);
+        let items = self.task.await.ok()?;
+        Some(if Arc::ptr_eq(&self.session, session) {
+            items
+        } else {
+            0
+        })
+    }
+}
+
+impl Copier {
+    async fn run(mut self, stopped: oneshot::Receiver<()>) -> usize {
+        let closed = self.session.until_closed();
+        // The peer must keep its copies for as long as the stream can be claimed.
+        let copying = async {
+            while self.send_next().await {}
+            pending::<()>().await;
+        };
+        tokio::select! {
+            biased;
+            _ = stopped => {}
+            () = closed => {}
+            () = copying => {}
+        }
+        self.items
+    }
+
+    /// Sends the next items as soon as there are any. Returns false if no further copy may follow.
+    async fn send_next(&mut self) -> bool {
+        let mut copy = AlignedVec::new();
+        copy.extend_from_slice(&u128::from(hash_of(self.stream.schema())).to_le_bytes());
+        let room = (STREAM_BYTES_MAX - self.cost).saturating_sub(batch::cost(2 * HEAD_BYTES));
+        let count = poll_fn(|task| {
+            self.stream.poll_copy(task, self.items, &mut |items| {
+                RunLength::new()
+                    .push(&mut copy, (items, 0), room)
+                    .unwrap_or(0)
+            })
+        });
+        let count = count.await;
+        let cost = batch::cost(copy.len());
+        if count == 0 || !self.session.streams.copied.take(cost) {
+            return false;
+        }
+        self.cost += cost;
+        sending::send_items(&self.session, &*self.stream, (COPY, self.number), &copy).await;
+        self.items += count;
+        true
+    }
+}
+
+impl Drop for Copier {
+    fn drop(&mut self) {
+        if self.cost > 0 {
+            cast(&self.session, COPIES_END, self.number, &[]);
+            // Release: pairs with `take`, so that no copy that needs this room precedes the cast.
+            (self.session.streams.copied.0).fetch_sub(self.cost, Ordering::Release);
+        }
+    }
+}
+
+impl CopiedBytes {
+    fn take(&self, cost: usize) -> bool {
+        let added = |used: usize| Some(used + cost).filter(|it| *it <= SESSION_BYTES_MAX);
+        self.0
+            .fetch_update(Ordering::Acquire, Ordering::Relaxed, added)
+            .is_ok()
+    }
+}
