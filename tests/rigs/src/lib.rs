@@ -7,6 +7,7 @@
 //! fencing         three nodes for the examples with a database, of which one is paused
 //! records         clusters with few and with many keys, side by side
 //! distance        three regions that are far apart: times, rates, moves and faults
+//! saves           the cost of a save, beside etcd and a plain upsert; crawls and floods
 //! many_nodes      a hundred nodes at rest
 //! dns             a DNS server with faults, also for the tests of discovery
 //! testbed         starts, orders, signals and awaits the processes of all these rigs
@@ -25,6 +26,8 @@ pub mod live_page;
 pub mod many_nodes;
 #[cfg(feature = "rigs")]
 pub mod records;
+#[cfg(feature = "saves")]
+pub mod saves;
 pub mod testbed;
 #[cfg_attr(
     not(feature = "rigs"),

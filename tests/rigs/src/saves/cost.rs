@@ -1,0 +1,160 @@
+//! Callers that each wait for their last call, and the cost of their saves for the servers.
+
+use std::fs;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::Outcome;
+
+pub(super) const KEYS: u64 = 20_000;
+pub(super) const VALUE_BYTES: usize = 500;
+/// The number of saves in each measurement.
+pub(super) const SAVES: u64 = 5 * KEYS;
+const CALLERS: [u64; 2] = [64, 1_000];
+/// The unit of the processor times in `/proc`.
+const TICK_MICROS: f64 = 10_000.0;
+
+/// The processes whose work counts.
+pub(super) enum Servers {
+    Processes(Vec<i32>),
+    /// All processes of this name, and their children that have ended.
+    Named(&'static str),
+}
+
+/// The microseconds of processor time for a save, with each number of [`CALLERS`].
+pub(super) struct Costs(pub(super) Vec<f64>);
+
+impl Costs {
+    /// Lets `save` write each key once, and measures further saves.
+    pub(super) async fn measure<F>(
+        name: &str,
+        servers: &Servers,
+        save: impl Fn(u64, Vec<u8>) -> F + Clone + Send + 'static,
+    ) -> Outcome<Self>
+    where
+        F: Future<Output = Outcome> + Send,
+    {
+        let save = move |number| save(number % KEYS, value(number));
+        call_all(KEYS, 1_000, save.clone()).await?;
+        let mut costs = Vec::new();
+        for callers in CALLERS {
+            costs.push(
+                servers
+                    .cost(name, callers, call_all(SAVES, callers, save.clone()))
+                    .await?,
+            );
+        }
+        Ok(Self(costs))
+    }
+
+    pub(super) fn print_ratio(&self, words: &str, other: &Self) {
+        for ((own, other), callers) in self.0.iter().zip(&other.0).zip(CALLERS) {
+            println!("  {callers} callers: {:.2} {words}", own / other);
+        }
+    }
+}
+
+impl Servers {
+    /// Runs [`SAVES`] saves, prints their cost, and returns the microseconds of each.
+    pub(super) async fn cost(
+        &self,
+        name: &str,
+        callers: u64,
+        saves: impl Future<Output = Outcome>,
+    ) -> Outcome<f64> {
+        let (before, began) = (self.usage_at_rest().await, Instant::now());
+        saves.await?;
+        let (rate, after) = (
+            SAVES as f64 / began.elapsed().as_secs_f64(),
+            self.usage_at_rest().await,
+        );
+        let [micros, bytes] = [0, 1].map(|it| (after[it] - before[it]) / SAVES as f64);
+        println!(
+            "{name}, {callers} callers: {micros:.0} µs and {:.1} kB of disk a save, {rate:.0} saves a second",
+            bytes / 1e3
+        );
+        Ok(micros)
+    }
+
+    /// Returns the usage once checkpoints and slow replicas have finished their work.
+    async fn usage_at_rest(&self) -> [f64; 2] {
+        let mut last = self.usage();
+        for _ in 0..50 {
+            sleep(Duration::from_millis(300)).await;
+            if std::mem::replace(&mut last, self.usage())[0] + 2.0 * TICK_MICROS >= last[0] {
+                break;
+            }
+        }
+        last
+    }
+
+    /// Returns the microseconds of processor time so far, and the bytes written to disk.
+    fn usage(&self) -> [f64; 2] {
+        let read =
+            |pid: &i32, file| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+        let pids = match self {
+            Self::Processes(pids) => pids.clone(),
+            Self::Named(name) => {
+                let all = fs::read_dir("/proc").into_iter().flatten().flatten();
+                let all = all.filter_map(|it| it.file_name().to_str()?.parse().ok());
+                all.filter(|pid| read(pid, "comm").trim() == *name)
+                    .collect()
+            }
+        };
+        let sum = |text: Option<(&str, &str)>, skipped, count| {
+            let words = text
+                .unwrap_or_default()
+                .1
+                .split_whitespace()
+                .skip(skipped)
+                .take(count);
+            words.filter_map(|it| it.parse::<f64>().ok()).sum::<f64>()
+        };
+        let ticks = |pid| sum(read(pid, "stat").rsplit_once(") "), 11, 4);
+        let bytes = |pid| sum(read(pid, "io").split_once("\nwrite_bytes:"), 0, 1);
+        [
+            TICK_MICROS * pids.iter().map(ticks).sum::<f64>(),
+            pids.iter().map(bytes).sum(),
+        ]
+    }
+}
+
+/// Makes a call for each number below `count`. The first error ends all calls.
+pub(super) async fn call_all<F>(
+    count: u64,
+    callers: u64,
+    call: impl Fn(u64) -> F + Clone + Send + 'static,
+) -> Outcome
+where
+    F: Future<Output = Outcome> + Send,
+{
+    let (next, mut tasks) = (Arc::new(AtomicU64::new(0)), JoinSet::new());
+    for _ in 0..callers {
+        let (next, call) = (Arc::clone(&next), call.clone());
+        tasks.spawn(async move {
+            while let number = next.fetch_add(1, Ordering::Relaxed)
+                && number < count
+            {
+                call(number).await?;
+            }
+            Outcome::Ok(())
+        });
+    }
+    while let Some(ended) = tasks.join_next().await {
+        ended??;
+    }
+    Ok(())
+}
+
+/// Returns bytes that no store can compress.
+pub(super) fn value(mut seed: u64) -> Vec<u8> {
+    let next = |_| {
+        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (seed >> 56) as u8
+    };
+    (0..VALUE_BYTES).map(next).collect()
+}

@@ -1,0 +1,113 @@
+//! Measures what a confirmed save costs the servers, and what they do with too much work.
+//!
+//! - `cluster`, `node`: the processes, and the carts that they run.
+//! - `cost`: the callers, and the processor time and disk bytes of the servers meanwhile.
+//! - `peers`: the same saves in etcd, and as plain upserts in PostgreSQL.
+//! - `crawl`, `flood`: more keys than fit into memory, and more calls than can be answered.
+//!
+//! `benches/README.md` has the method and the figures.
+
+mod cluster;
+mod cost;
+mod crawl;
+mod flood;
+mod node;
+mod peers;
+
+use std::path::Path;
+use std::process::ExitCode;
+
+use self::cluster::{Layout, RunningCluster};
+use self::cost::Costs;
+use crate::Outcome;
+use crate::testbed::process::on_this_thread;
+use crate::testbed::stdio::log_to_stderr;
+
+const USAGE: &str = "usage: saves MODE
+  layout 1|1+1+1|3         one node, three regions of one node, or one region of three voters
+  etcd PROGRAM             three voters beside three members of etcd
+  nodes                    three voters alone, and with six further nodes of each kind
+  postgres DATABASE_URL    one node on an empty database of this machine, beside pgbench
+  crawl KEYS [MIB]         reads each key once, on a node with at most so much memory
+  flood saves|once|cpu FACTOR    sends three regions so many times their capacity";
+
+/// Runs the driver, or one of its nodes.
+pub fn main() -> ExitCode {
+    log_to_stderr();
+    let arguments: Vec<_> = std::env::args().skip(1).collect();
+    let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
+    on_this_thread(async {
+        let outcome = match arguments[..] {
+            ["node", file] => node::run(file.as_ref()).await,
+            _ => drive(&arguments).await,
+        };
+        outcome.map_or_else(
+            |error| {
+                eprintln!("{error}");
+                ExitCode::FAILURE
+            },
+            |()| ExitCode::SUCCESS,
+        )
+    })
+}
+
+async fn drive(arguments: &[&str]) -> Outcome {
+    let folder = tempfile::tempdir()?;
+    let dir = folder.path();
+    let outcome = match *arguments {
+        ["layout", "1"] => costs(dir, Layout::ONE_NODE).await.map(drop),
+        ["layout", "1+1+1"] => costs(dir, Layout::THREE_REGIONS).await.map(drop),
+        ["layout", "3"] => costs(dir, Layout::THREE_VOTERS).await.map(drop),
+        ["etcd", program] => beside_etcd(dir, program).await,
+        ["nodes"] => with_further_nodes(dir).await,
+        ["postgres", url] => beside_pgbench(dir, url).await,
+        ["crawl", keys] => crawl::run(dir, keys.parse()?, None).await,
+        ["crawl", keys, mib] => crawl::run(dir, keys.parse()?, Some(mib.parse()?)).await,
+        ["flood", work, factor] => flood::run(dir, work.parse()?, factor.parse()?).await,
+        _ => return Err(USAGE.into()),
+    };
+    if outcome.is_err() {
+        eprintln!("the logs and data stay in {}", folder.keep().display());
+    }
+    outcome
+}
+
+async fn costs(dir: &Path, layout: Layout<'_>) -> Outcome<Costs> {
+    let mut cluster = RunningCluster::start(dir, layout).await?;
+    let costs = Costs::measure(layout.name, &cluster.servers(), cluster.saver()).await?;
+    cluster.stop().await.map(|()| costs)
+}
+
+async fn beside_etcd(dir: &Path, program: &str) -> Outcome {
+    let own = costs(dir, Layout::THREE_VOTERS).await?;
+    own.print_ratio("times etcd's", &peers::etcd(dir, program).await?);
+    Ok(())
+}
+
+async fn with_further_nodes(dir: &Path) -> Outcome {
+    let alone = costs(dir, Layout::THREE_VOTERS).await?;
+    for (name, have_records) in [("with 6 full nodes", true), ("with 6 thin nodes", false)] {
+        let layout = Layout {
+            name,
+            further: 6,
+            have_records,
+            ..Layout::THREE_VOTERS
+        };
+        costs(dir, layout)
+            .await?
+            .print_ratio("times that of 3 voters", &alone);
+    }
+    Ok(())
+}
+
+async fn beside_pgbench(dir: &Path, url: &str) -> Outcome {
+    let layout = Layout {
+        name: "database",
+        database: Some(url),
+        ..Layout::ONE_NODE
+    };
+    costs(dir, layout)
+        .await?
+        .print_ratio("times an upsert's", &peers::pgbench(dir, url).await?);
+    Ok(())
+}

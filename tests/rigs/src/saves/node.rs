@@ -1,0 +1,69 @@
+//! One node, with its carts. In a flood, it also has the callers.
+
+use std::path::Path;
+use std::time::Instant;
+
+use quorate_regions::prelude::*;
+
+use super::flood;
+use crate::Outcome;
+use crate::testbed::process::die_with_the_parent;
+use crate::testbed::protocol::Output;
+use crate::testbed::stdio::{Orders, open_stdout};
+
+pub(super) static CARTS: Name<Cart> = Name::new("carts");
+/// A singleton that nobody floods.
+pub(super) static BYSTANDER: Name<Cart> = Name::new("bystander");
+
+#[actor]
+pub(super) struct Cart {
+    contents: Vec<u8>,
+    calls: u64,
+}
+
+#[actor]
+impl Cart {
+    #[init]
+    fn open(#[saved] saved: Option<Vec<u8>>) -> Self {
+        Self {
+            contents: saved.unwrap_or_default(),
+            calls: 0,
+        }
+    }
+
+    /// Computes for this time, as a hash of a password does, and saves the contents.
+    pub(super) async fn put(
+        &mut self,
+        contents: Vec<u8>,
+        time: Duration,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        let began = Instant::now();
+        while began.elapsed() < time {
+            std::hint::spin_loop();
+        }
+        self.contents = contents;
+        cx.save(&self.contents).await
+    }
+
+    /// Returns the number of such calls since the start of this actor.
+    pub(super) fn count(&mut self) -> u64 {
+        self.calls += 1;
+        self.calls
+    }
+}
+
+/// Runs a node until the driver ends.
+pub(super) async fn run(file: &Path) -> Outcome {
+    die_with_the_parent()?;
+    let builder = Cluster::builder(Config::load(file)?).keyed(CARTS, |_| Cart::spec());
+    let cluster = builder.singleton(BYSTANDER, Cart::spec()).join().await?;
+    let ((reports, _writing), mut orders) = (open_stdout(), Orders::open());
+    reports.send(Output::Ready).await?;
+    while let Some((id, order)) = orders.next().await {
+        let tally = flood::carry_out(order, &cluster).await;
+        reports.send(Output::Report(tally)).await?;
+        reports.send(Output::Done(id)).await?;
+    }
+    Ok(cluster.leave().await?)
+}

@@ -1,0 +1,135 @@
+//! The same saves in etcd, through its gRPC interface, and as plain upserts in PostgreSQL.
+
+use std::fs;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use h2::client::SendRequest;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use tokio::process::Command;
+
+use super::cluster::PATIENCE;
+use super::cost::{Costs, KEYS, SAVES, Servers, VALUE_BYTES};
+use crate::Outcome;
+use crate::testbed::Testbed;
+use crate::testbed::ports::Ports;
+
+/// Measures three members. All callers share one connection to the leader.
+pub(super) async fn etcd(dir: &Path, program: &str) -> Outcome<Costs> {
+    let (mut ports, mut testbed) = (Ports::new(), Testbed::with_rig((), PATIENCE));
+    let members: Vec<_> = (0..3)
+        .map(|_| Ok((ports.take()?, ports.take()?)))
+        .collect::<Outcome<_>>()?;
+    let peers = members
+        .iter()
+        .enumerate()
+        .map(|(at, it)| format!("m{at}=http://{}", it.0));
+    let peers = peers.collect::<Vec<_>>().join(",");
+    for (at, (peer, client)) in members.iter().enumerate() {
+        let (data, mut command) = (dir.join(format!("m{at}")), Command::new(program));
+        command.args([
+            format!("--name=m{at}"),
+            format!("--initial-cluster={peers}"),
+            format!("--data-dir={}", data.display()),
+            format!("--listen-peer-urls=http://{peer}"),
+            format!("--initial-advertise-peer-urls=http://{peer}"),
+            format!("--listen-client-urls=http://{client}"),
+            format!("--advertise-client-urls=http://{client}"),
+            "--log-level=error".to_owned(),
+        ]);
+        testbed.spawn(at, &mut command, Some(data.with_extension("log")))?;
+    }
+    let (began, mut clients) = (Instant::now(), members.iter().map(|it| it.1).cycle());
+    let leader = loop {
+        testbed.pass(Duration::from_millis(200)).await?;
+        let member = clients.next().filter(|_| began.elapsed() < PATIENCE);
+        let member = member.ok_or("etcd has no leader")?;
+        if is_leader(member).await.unwrap_or(false) {
+            break member;
+        }
+    };
+    let stream = TcpStream::connect(leader).await?;
+    stream.set_nodelay(true)?;
+    let (client, connection) = h2::client::handshake(stream).await?;
+    tokio::spawn(connection);
+    let pids = (0..3).filter_map(|it| Some(testbed.process(it)?.node().as_raw_pid()));
+    let save = move |key, value| put(client.clone(), key, value);
+    let costs = Costs::measure("etcd", &Servers::Processes(pids.collect()), save).await?;
+    testbed.kill_all().await.map(|()| costs)
+}
+
+async fn is_leader(member: SocketAddr) -> Outcome<bool> {
+    let (mut stream, mut metrics) = (TcpStream::connect(member).await?, String::new());
+    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await?;
+    stream.read_to_string(&mut metrics).await?;
+    Ok(metrics.contains("\netcd_server_is_leader 1"))
+}
+
+async fn put(client: SendRequest<Bytes>, key: u64, value: Vec<u8>) -> Outcome {
+    let head = http::Request::post("http://etcd/etcdserverpb.KV/Put")
+        .header("content-type", "application/grpc")
+        .header("te", "trailers");
+    let (answer, mut body) = client.ready().await?.send_request(head.body(())?, false)?;
+    // A `PutRequest` of protobuf has the key and the value, each behind its tag and its length.
+    let key = format!("cart-{key}");
+    let length = [0x80 | value.len() as u8, (value.len() >> 7) as u8];
+    let request = [
+        &[0x0a, key.len() as u8],
+        key.as_bytes(),
+        &[0x12],
+        &length,
+        &value,
+    ]
+    .concat();
+    let framed = [&[0][..], &(request.len() as u32).to_be_bytes(), &request].concat();
+    body.send_data(framed.into(), true)?;
+    let mut answer = answer.await?.into_body();
+    while let Some(bytes) = answer.data().await {
+        answer.flow_control().release_capacity(bytes?.len())?;
+    }
+    let trailers = answer.trailers().await?.unwrap_or_default();
+    match trailers.get("grpc-status") {
+        Some(status) if status == "0" => Ok(()),
+        _ => Err(format!("etcd has refused a put: {trailers:?}").into()),
+    }
+}
+
+/// Measures prepared upserts with 64 callers, each of which has a connection.
+pub(super) async fn pgbench(dir: &Path, url: &str) -> Outcome<Costs> {
+    let table = "CREATE TABLE plain (key text PRIMARY KEY, value bytea)";
+    run(Command::new("psql").args(["-c", table, url])).await?;
+    let script = dir.join("upsert.sql");
+    fs::write(
+        &script,
+        format!(
+            "\\set key random(1, {KEYS})\n\
+             INSERT INTO plain VALUES ('cart-' || :key, repeat('x', {VALUE_BYTES})::bytea) \
+             ON CONFLICT (key) DO UPDATE SET value = excluded.value;\n"
+        ),
+    )?;
+    let mut upserts = Command::new("pgbench");
+    upserts.args([
+        "-n",
+        "-M",
+        "prepared",
+        "-c",
+        "64",
+        "-t",
+        &(SAVES / 64).to_string(),
+        "-f",
+    ]);
+    run(upserts.arg(script).arg(url)).await?;
+    let cost = Servers::Named("postgres").cost("upsert", 64, run(&mut upserts));
+    Ok(Costs(vec![cost.await?]))
+}
+
+async fn run(command: &mut Command) -> Outcome {
+    let output = command.output().await?;
+    if output.status.success() {
+        return Ok(());
+    }
+    Err(String::from_utf8_lossy(&output.stderr).into())
+}
