@@ -195,7 +195,8 @@ impl State {
             _ if load.is_full && backlog.is_overloaded() => usize::MAX,
             messages => messages as usize,
         };
-        backlog.admit(now, ahead, deadline.saturating_duration_since(now))
+        let left = deadline.saturating_duration_since(now);
+        backlog.admit(now, (load.messages as usize, ahead), left)
     }
 
     /// Measures the mailbox at the start of a turn. Returns the messages begun since the last one.

@@ -18,7 +18,10 @@ use std::time::{Duration, Instant};
 /// The shortest time over which the pace of a queue, or the share of its misses, is measured.
 const PERIOD: Duration = Duration::from_millis(125);
 /// The fewest departures in a period, so that one long handler does not decide alone.
-const DEPARTURES_MIN: u32 = 2;
+const DEPARTURES_MIN: usize = 2;
+/// A period also lasts until this part of the queue has left. A store answers in batches, so a short
+/// period says little about a long wait.
+const SAMPLE_DIVISOR: usize = 16;
 /// The wait to which an overloaded queue is shortened. It keeps its server busy through a hiccup.
 const TARGET: Duration = Duration::from_millis(500);
 /// A queue is overloaded when more than one call in so many is refused or expires.
@@ -60,35 +63,49 @@ struct Tally {
     length: usize,
     offered: u32,
     missed: u32,
+    departed: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Overload {
-    wait_max: Duration,
+    /// Twice the length to which the queue has been shortened. Unlike a time, it does not change
+    /// with the errors of the measured pace.
+    halves: usize,
     /// The end of the last period with too many misses.
     seen_at: Instant,
 }
 
 impl Backlog {
-    /// Returns whether a call may join behind `ahead` others. It has the time `left`.
-    pub(super) fn admit(&mut self, now: Instant, ahead: usize, left: Duration) -> bool {
-        self.review(now, ahead, left);
+    /// Returns whether a call may join a queue of some `length`, where `ahead` others would leave
+    /// before it. It has the time `left`.
+    pub(super) fn admit(
+        &mut self,
+        now: Instant,
+        (length, ahead): (usize, usize),
+        left: Duration,
+    ) -> bool {
+        self.review(now, length, left);
         let wait = self.wait(ahead);
-        let is_admitted = ahead == 0
-            || (wait + self.pace() <= left && self.overload.is_none_or(|it| wait <= it.wait_max));
+        let has_room = (self.overload).is_none_or(|it| ahead <= it.halves / 2 || wait <= TARGET);
+        let is_admitted = ahead == 0 || (has_room && wait + self.pace() <= left);
         self.count(1, u32::from(!is_admitted));
         is_admitted
     }
 
     /// Notes that so many calls have left the queue for their server.
     pub(super) fn note_departures(&mut self, now: Instant, count: u32) {
+        let mut departures_min = DEPARTURES_MIN;
+        if let Some(tally) = &mut self.tally {
+            tally.departed = tally.departed.saturating_add(count as usize);
+            departures_min = departures_min.max(tally.length / SAMPLE_DIVISOR);
+        }
         let Some((since, departures)) = &mut self.period else {
             self.period = Some((now, 0));
             return;
         };
         *departures = departures.saturating_add(count);
         let took = now.saturating_duration_since(*since);
-        if took >= PERIOD && *departures >= DEPARTURES_MIN {
+        if took >= PERIOD && *departures as usize >= departures_min {
             self.paces = [self.paces[1], Some(took / *departures)];
             self.period = Some((now, 0));
         }
@@ -143,12 +160,13 @@ impl Backlog {
     }
 
     /// Begins, tightens or ends an overload, at the end of a period.
-    fn review(&mut self, now: Instant, ahead: usize, left: Duration) {
+    fn review(&mut self, now: Instant, length: usize, left: Duration) {
         let fresh = Tally {
             since: now,
-            length: ahead,
+            length,
             offered: 0,
             missed: 0,
+            departed: 0,
         };
         let tally = *self.tally.get_or_insert(fresh);
         let took = now.saturating_duration_since(tally.since);
@@ -157,21 +175,22 @@ impl Backlog {
         }
         self.tally = Some(fresh);
         let calm = CALM + self.wait(4);
-        let has_grown_for = self.note_length(now, ahead);
+        let has_grown_for = self.note_length(now, length);
         let is_flooded =
-            ahead > tally.length && has_grown_for >= BURST_TIME.max(left / BURST_DIVISOR);
-        if (is_flooded || tally.missed > tally.offered / CALLS_A_MISS) && took < calm && ahead > 0 {
-            let wait_max = self.overload.map_or(self.wait(ahead), |it| it.wait_max);
+            length > tally.length && has_grown_for >= BURST_TIME.max(left / BURST_DIVISOR);
+        if (is_flooded || tally.missed > tally.offered / CALLS_A_MISS) && took < calm && length > 0
+        {
+            let halves = self.overload.map_or(2 * length, |it| it.halves);
             self.overload = Some(Overload {
                 // Half as fast as the queue can shrink, so that half of its capacity stays open.
-                wait_max: TARGET.max(wait_max.saturating_sub(took / 2)),
+                halves: halves.saturating_sub(tally.departed),
                 seen_at: now,
             });
         } else if self
             .overload
             .take_if(|it| now >= it.seen_at + calm)
             .is_some()
-            && ahead == 0
+            && length == 0
         {
             self.note_empty();
         }
@@ -187,12 +206,13 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
     const SECOND: Duration = Duration::from_secs(1);
 
-    /// A server that takes one call a millisecond.
+    /// A server that takes one call a millisecond, unless a test changes that.
     struct Server {
         now: Instant,
         backlog: Backlog,
         deadlines: VecDeque<Instant>,
-        is_stalled: bool,
+        /// The calls that it takes in a millisecond.
+        speed: u32,
     }
 
     #[derive(Debug, Default, PartialEq)]
@@ -208,7 +228,7 @@ mod tests {
                 now: Instant::now(),
                 backlog: Backlog::default(),
                 deadlines: VecDeque::new(),
-                is_stalled: false,
+                speed: 1,
             }
         }
 
@@ -217,14 +237,15 @@ mod tests {
             let mut counts = Counts::default();
             for tick in 0..millis {
                 for _ in tick * percent / 100..(tick + 1) * percent / 100 {
-                    if self.backlog.admit(self.now, self.deadlines.len(), timeout) {
+                    let length = self.deadlines.len();
+                    if self.backlog.admit(self.now, (length, length), timeout) {
                         self.deadlines.push_back(self.now + timeout);
                     } else {
                         counts.refused += 1;
                     }
                 }
                 self.now += MS;
-                if !self.is_stalled {
+                for _ in 0..self.speed {
                     self.serve(&mut counts);
                 }
             }
@@ -276,6 +297,23 @@ mod tests {
     }
 
     #[test]
+    fn a_flood_is_shortened_although_its_server_works_in_spurts() {
+        let mut server = Server::new();
+        for _ in 0..40 {
+            let slow = [(1, 1), (9, 0)].repeat(60);
+            for (millis, speed) in [(400, 4)].into_iter().chain(slow) {
+                server.speed = speed;
+                assert_eq!(server.run(millis, 500, 30 * SECOND).expired, 0);
+            }
+        }
+        assert!(
+            server.deadlines.len() <= 2_001,
+            "{}",
+            server.deadlines.len()
+        );
+    }
+
+    #[test]
     fn a_long_queue_that_does_not_grow_is_no_flood() {
         let mut server = Server::new();
         let burst = server.run(1_000, 2_000, 30 * SECOND);
@@ -307,9 +345,9 @@ mod tests {
     fn a_stall_refuses_no_call_that_is_answered_in_time() {
         let mut server = Server::new();
         server.run(1_000, 150, 5 * SECOND);
-        server.is_stalled = true;
+        server.speed = 0;
         assert_eq!(server.run(2_000, 50, 5 * SECOND).refused, 0);
-        server.is_stalled = false;
+        server.speed = 1;
         assert_eq!(server.run(5_000, 50, 5 * SECOND).refused, 0);
     }
 

@@ -152,7 +152,7 @@ impl AdmissionQueue {
             // The actors take turns, so a long mailbox delays the others by one turn in a round.
             let ahead = state.turns.min((turns + 1) * state.waiting);
             let in_store = state.windows.iter().map(StoreWindow::wait).sum();
-            (state.backlog).admit(now, ahead, left.saturating_sub(in_store))
+            (state.backlog).admit(now, (state.turns, ahead), left.saturating_sub(in_store))
         });
         is_admitted || self.refuse()
     }
