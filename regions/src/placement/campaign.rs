@@ -126,6 +126,12 @@ impl Campaign {
         }
     }
 
+    /// Notes that a lease of this node has expired. The node may be too slow for many attempts.
+    pub(crate) fn expired(&mut self, now: Time, resource: &ResourceId) {
+        self.pace.begin_anew();
+        self.set_urgent(now, resource, true);
+    }
+
     /// Probes now and in the next moments, because the regions release the resource one after
     /// another.
     pub(crate) fn released(&mut self, now: Time, resource: &ResourceId) {

@@ -95,6 +95,10 @@ impl Pace {
         self.attempts += 1;
     }
 
+    pub(super) fn begin_anew(&mut self) {
+        self.window = ATTEMPTS_MIN;
+    }
+
     /// Widens the window after a quick attempt, and halves it after a slow one. After one that was
     /// too late it begins anew.
     pub(super) fn attempt_ended(&mut self, now: Time, began: Time) {
@@ -102,7 +106,7 @@ impl Pace {
         let took = now.since(began);
         let queued = took.saturating_sub(3 * self.shortest);
         if took >= self.attempt_timeout {
-            self.window = ATTEMPTS_MIN;
+            self.begin_anew();
         } else if queued < self.attempt_timeout / 4 {
             self.window = (self.window + 1).min(ATTEMPTS_MAX);
         } else if queued >= self.attempt_timeout / 2 && began >= self.halved_at {

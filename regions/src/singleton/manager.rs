@@ -327,7 +327,7 @@ impl SingletonManager {
                         self.trying.membership_expired(now);
                     } else if self.leases.expired(cx, around, &resource, epoch) {
                         self.refs.forget(cx, &resource);
-                        self.campaign.set_urgent(now, &resource, true);
+                        self.campaign.expired(now, &resource);
                     }
                 }
                 HolderCommand::Released { resource, epoch } => {

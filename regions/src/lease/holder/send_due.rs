@@ -90,7 +90,8 @@ impl Holder {
         }
         if has_grants && progress.renew_at <= now {
             progress.renew_at = now.after(renew_interval);
-            let (sent_kind, kind) = if progress.is_list_due {
+            // An attempt changes the grants, so a digest would cost a second round trip (L7).
+            let (sent_kind, kind) = if progress.is_list_due || !self.attempts.is_empty() {
                 (SentKind::List, RequestKind::List)
             } else {
                 (SentKind::Renew, RequestKind::Renew)

@@ -320,6 +320,21 @@ fn quick_attempts_widen_the_window_and_slow_ones_narrow_it() {
 }
 
 #[test]
+fn a_node_whose_lease_has_expired_begins_with_few_attempts_again() {
+    let mut shards = Shards::new(200);
+    for (now, count) in [(0, 8), (5, 16), (10, 32), (15, 8)] {
+        if now == 15 {
+            shards.campaign.expired(ms(now), &billing());
+        }
+        let tried = shards.step(ms(now), None, &Rank(Some(0)));
+        assert_eq!(tried.len(), count);
+        for shard in &tried {
+            shards.campaign.won(ms(now + 5), shard);
+        }
+    }
+}
+
+#[test]
 fn distant_regions_do_not_count_as_slow_ones() {
     assert_eq!(waves(300, &[1_000; 3]), [8, 16, 32]);
 }

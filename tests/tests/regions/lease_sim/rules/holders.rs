@@ -108,6 +108,26 @@ fn l07_one_renewal_extends_a_thousand_grants_but_not_a_missing_one() {
 }
 
 #[test]
+fn l07_a_renewal_takes_one_round_trip_while_other_leases_are_being_won() {
+    let mut scenario = Scenario::new(None);
+    let (billing, shard) = (global("billing"), global("shard"));
+    let mut holder = scenario.process(1, [Open; 3]);
+    assert!(scenario.attempt(&mut holder, &billing));
+    let before = holder.holder.validity(&billing).unwrap().until;
+    // The regions have granted the shard, and their answers are still on their way.
+    let mut candidate = scenario.process(1, [Open; 3]);
+    assert!(scenario.attempt(&mut candidate, &shard));
+    holder.holder.begin_attempt(scenario.now, &shard).unwrap();
+    holder.links = [HeldBack; 3];
+    scenario.pass(11, &mut [&mut holder]);
+    for (at, request) in std::mem::take(&mut holder.held_back) {
+        let answer = scenario.exchange(at, &request);
+        (holder.holder).handle_answer(scenario.now, &scenario.name(at), answer);
+    }
+    assert!(holder.holder.validity(&billing).unwrap().until > before);
+}
+
+#[test]
 fn l11_validity_counts_from_the_first_byte_of_the_qth_newest_message() {
     let sent = [Time(10), Time(30), Time(20)].map(|time| Time(time.0 * 1_000_000_000));
     let term = Duration::from_secs(4);
