@@ -54,8 +54,7 @@ pub(crate) struct LeaseStore {
     pub(crate) cell: Arc<ValidityCell>,
     pub(crate) clock: ClusterTime,
     pub(crate) starts: Arc<StartNotes>,
-    /// The time at which the lease began.
-    began: SystemTime,
+    actor_clock: Arc<LeaseClock>,
     pub(crate) problems: Arc<LeaseProblems>,
     /// The admission of the name on this node.
     pub(crate) queue: Arc<AdmissionQueue>,
@@ -82,7 +81,7 @@ impl LeaseStore {
         Self {
             cell,
             hold: Arc::new(LeaseHold::new(form, clock.clone(), Arc::clone(&problems))),
-            began: clock.guess().into(),
+            actor_clock: Arc::new(LeaseClock(clock.clone(), clock.guess().into())),
             clock,
             starts,
             problems,
@@ -180,7 +179,7 @@ impl StateStore for LeaseStore {
     }
 
     fn clock(&self) -> Arc<dyn WallClock> {
-        Arc::new(LeaseClock(self.clock.clone(), self.began))
+        Arc::clone(&self.actor_clock) as _
     }
 
     fn rows(&self) -> Option<Arc<dyn RowStore>> {

@@ -239,21 +239,27 @@ impl ShardActors {
         }
         let (actors, key, actor) = (Arc::clone(self), key.to_owned(), begun.actor.clone());
         tokio::spawn(erased(async move {
-            let result = tokio::time::timeout(START_MAX, starting.finished()).await;
-            if result.is_err() && !actor.terminate(&actors.system).await {
-                actors.note_blocking(&key, actor.id());
-            }
-            let too_slow = || format!("its start took longer than {START_MAX:?}");
-            let result =
-                result.unwrap_or_else(|_| Err(StartError::Failed(ExitReason::error(too_slow()))));
-            let has_started = result.is_ok();
-            store.set_first_slot(None);
-            if result != Err(StartError::Ignored) {
-                actors.data.count_start(has_started);
-            }
-            let problems = &actors.data.store.problems;
-            problems.note_start(&key, &result);
-            removal.0.change(|it| it.started = Some(result));
+            let finishing = async {
+                let result = tokio::time::timeout(START_MAX, starting.finished()).await;
+                if result.is_err() && !actor.terminate(&actors.system).await {
+                    actors.note_blocking(&key, actor.id());
+                }
+                let too_slow = || format!("its start took longer than {START_MAX:?}");
+                result.unwrap_or_else(|_| Err(StartError::Failed(ExitReason::error(too_slow()))))
+            };
+            let (has_started, problems) = {
+                // Boxed, because this task lives as long as the actor.
+                let result = Box::pin(finishing).await;
+                let has_started = result.is_ok();
+                store.set_first_slot(None);
+                if result != Err(StartError::Ignored) {
+                    actors.data.count_start(has_started);
+                }
+                let problems = &actors.data.store.problems;
+                problems.note_start(&key, &result);
+                removal.0.change(|it| it.started = Some(result));
+                (has_started, problems)
+            };
             let reason = actor.gone().await;
             drop(place);
             if has_started && is_restarted {

@@ -205,7 +205,11 @@ impl Callers {
             error.split(['(', '{']).next().unwrap_or_default(),
             self.tally(),
         );
-        *tally.errors.entry(kind.trim().to_owned()).or_default() += 1;
+        let count = tally.errors.entry(kind.trim().to_owned()).or_default();
+        *count += 1;
+        if *count == 1 {
+            eprintln!("the first error of its kind, after {began:.1?}: {error}");
+        }
         tally.last_failure = tally.last_failure.max(began.as_millis() as u64);
     }
 

@@ -53,7 +53,9 @@ pub(super) async fn etcd(dir: &Path, program: &str) -> Outcome<Costs> {
     };
     let stream = TcpStream::connect(leader).await?;
     stream.set_nodelay(true)?;
-    let (client, connection) = h2::client::handshake(stream).await?;
+    // Each answer is a small frame, which the client would take for an attack by default.
+    let mut builder = h2::client::Builder::new();
+    let (client, connection) = builder.data_frame_budget(1 << 30).handshake(stream).await?;
     tokio::spawn(connection);
     let pids = (0..3).filter_map(|it| Some(testbed.process(it)?.node().as_raw_pid()));
     let save = move |key, value| put(client.clone(), key, value);
