@@ -5,6 +5,7 @@
 //! knows more of the other.
 
 use std::any::Any;
+use std::cell::RefCell;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -126,6 +127,36 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
     /// Returns true if the session has ended without a connection, so that no request has left.
     fn has_failed_to_connect(&self) -> bool {
         false
+    }
+
+    /// Returns the handle on the session, whose type only `remote` knows.
+    fn session_handle(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        None
+    }
+}
+
+thread_local! {
+    static REPLY_LINK: RefCell<Option<Arc<dyn NodeLink>>> = const { RefCell::new(None) };
+}
+
+/// Names the link of the reply that this thread reads, until this is dropped. Two nodes may have
+/// several sessions, and the first items of a stream come through that of its reply (S17).
+pub(crate) struct ReplyLink(());
+
+impl ReplyLink {
+    pub(crate) fn enter(link: &Arc<dyn NodeLink>) -> Self {
+        let _ = REPLY_LINK.try_with(|it| it.replace(Some(Arc::clone(link))));
+        Self(())
+    }
+
+    pub(crate) fn current() -> Option<Arc<dyn NodeLink>> {
+        REPLY_LINK.try_with(|it| it.borrow().clone()).ok()?
+    }
+}
+
+impl Drop for ReplyLink {
+    fn drop(&mut self) {
+        let _ = REPLY_LINK.try_with(RefCell::take);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Asks the owner of a key for its actor, and lets calls follow that request at once.
 
+use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -198,6 +199,10 @@ impl NodeLink for EarlyLink {
 
     fn wait_for_room(&self, target: u64) -> WaitForRoom {
         self.session.wait_for_room(target)
+    }
+
+    fn session_handle(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        self.session.session_handle()
     }
 
     fn forget(&self, id: RequestId) {

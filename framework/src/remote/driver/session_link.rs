@@ -3,6 +3,7 @@
 //! When the last one of a session is dropped, no ref can reach the peer any more, and the session
 //! closes.
 
+use std::any::Any;
 use std::future::poll_fn;
 use std::sync::{Arc, Weak};
 
@@ -113,6 +114,10 @@ impl NodeLink for SessionLink {
             .await;
             Box::new(waiter) as Reservation
         })
+    }
+
+    fn session_handle(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        Some(self.this.upgrade()?)
     }
 
     fn forget(&self, id: RequestId) {

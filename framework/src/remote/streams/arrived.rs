@@ -28,7 +28,7 @@ pub(super) struct ReceivedStreams {
 
 /// The batches that wait for one reader. The window bounds them, except for the copies.
 pub(super) struct Arrived {
-    batches: VecDeque<Batch>,
+    batches: VecDeque<ArrivedBatch>,
     window: Window,
     /// The hash of the schema that copies must have, and the cost of those so far.
     schema: u64,
@@ -38,7 +38,7 @@ pub(super) struct Arrived {
     pub(super) reader: Option<Waker>,
 }
 
-pub(super) struct Batch {
+pub(super) struct ArrivedBatch {
     pub(super) archives: AlignedVec<16>,
     kind: u64,
 }
@@ -74,7 +74,7 @@ pub(super) fn accept(
     };
     stream.is_superseded |= !system.highest().admit(token);
     if !stream.is_superseded {
-        stream.batches.push_back(Batch {
+        stream.batches.push_back(ArrivedBatch {
             archives,
             kind: head.shape,
         });
@@ -110,7 +110,7 @@ impl ReceivedStreams {
     }
 
     /// Returns the next batch of a claimed stream, and the credit for a pull if one is due.
-    pub(super) fn next_batch(&mut self, number: u64) -> Option<(Batch, Option<usize>)> {
+    pub(super) fn next_batch(&mut self, number: u64) -> Option<(ArrivedBatch, Option<usize>)> {
         let Arrived {
             batches, window, ..
         } = self.claimed.get_mut(&number)?;
@@ -184,7 +184,7 @@ impl Arrived {
     }
 }
 
-impl Batch {
+impl ArrivedBatch {
     pub(super) fn has_runs(&self) -> bool {
         matches!(self.kind, RUNS | LIMITED_RUNS | COPY)
     }

@@ -45,8 +45,8 @@ impl RunLength {
         Self(LENT_ITEMS_MAX)
     }
 
-    /// Appends a run of the items from the position `from` on, and returns its length. Only a run of
-    /// one item may be longer than a full batch, and none longer than `bytes_max`.
+    /// Appends a run of the items from the position `from` on, and returns its length. Only a run
+    /// of one item may be longer than a full batch, and none longer than `bytes_max`.
     pub(super) fn push(
         &mut self,
         batch: &mut AlignedVec<16>,

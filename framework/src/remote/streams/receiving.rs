@@ -10,11 +10,11 @@ use rkyv::de::Pool;
 use rkyv::rancor::Error;
 use tokio::sync::oneshot;
 
-use super::arrived::Batch;
+use super::arrived::ArrivedBatch;
 use super::batch::{self, ArchivedRun};
 use super::{CANCEL, CLAIM, ID, PULL, cast, copies};
 use crate::actor::request::node_link::{
-    MessageHead, NodeLink as _, ReceivedReply, RequestId, SendError,
+    MessageHead, NodeLink as _, ReceivedReply, ReplyLink, RequestId, SendError,
 };
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::stream::{NextItem, RemoteSource, StreamEnd, StreamError};
@@ -54,8 +54,10 @@ struct Claim {
 
 impl<T> RemoteStream<T> {
     pub(super) fn new(system: System, node: NodeId, number: u64) -> Self {
+        let of_reply = ReplyLink::current().filter(|it| *it.node() == node && it.is_up());
+        let of_reply = of_reply.and_then(|it| it.session_handle()?.downcast().ok());
         Self {
-            link: system.nodes().session_with(&system, &node),
+            link: of_reply.or_else(|| system.nodes().session_with(&system, &node)),
             system,
             node,
             number,
@@ -149,7 +151,7 @@ impl Claim {
         Ok(claim)
     }
 
-    fn poll_batch(&mut self, task: &mut Context<'_>) -> Poll<NextItem<Batch>> {
+    fn poll_batch(&mut self, task: &mut Context<'_>) -> Poll<NextItem<ArrivedBatch>> {
         // In this order, because all batches have arrived once the end has.
         if self.end.is_none()
             && let Poll::Ready(answer) = Pin::new(&mut self.answer).poll(task)
@@ -194,7 +196,7 @@ impl Drop for Claim {
 }
 
 /// Validates and reads the items of a batch, up to the first one that is not valid.
-fn decode<T: Encodable>(batch: &Batch, items: &mut VecDeque<Option<T>>) {
+fn decode<T: Encodable>(batch: &ArrivedBatch, items: &mut VecDeque<Option<T>>) {
     let mut at = 0;
     while at < batch.archives.len() {
         let read = batch::take(&batch.archives, &mut at).and_then(|archive| {

@@ -138,7 +138,7 @@ impl<'a, M: Method> Queued<'a, M> {
                 Need::PollReply(budget) => {
                     return poll_reply(&mut self.reply, &budget, (actor, M::NAME), cx);
                 }
-                Need::Decode(reply) => return Step::Done(decode::<M>(reply)),
+                Need::Decode(reply, _link) => return Step::Done(decode::<M>(reply)),
             };
         }
     }

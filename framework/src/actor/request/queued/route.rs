@@ -15,7 +15,7 @@ use crate::actor::cell::{ActorCell, NoRoom, ReserveRoom};
 use crate::actor::durable::pipeline::Flushing;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::{Locating, RedirectTarget};
-use crate::actor::request::node_link::{Encode, ReceivedReply, RemoteActor, SendError};
+use crate::actor::request::node_link::{Encode, ReceivedReply, RemoteActor, ReplyLink, SendError};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::current;
 use crate::header::deadlock::{Callee, WaitEdge};
@@ -66,7 +66,7 @@ pub(super) enum Need<A: Actor> {
     /// Keep the arguments of this envelope for the next attempt.
     TakeBack(A::Envelope),
     PollReply(coop::RestoreOnPending),
-    Decode(ReceivedReply),
+    Decode(ReceivedReply, ReplyLink),
 }
 
 impl<A: Actor> Need<A> {
@@ -154,7 +154,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
                 };
                 call.id = None;
                 match reply {
-                    Ok(Ok(reply)) => Need::Decode(reply),
+                    Ok(Ok(reply)) => Need::Decode(reply, ReplyLink::enter(&call.link)),
                     Ok(Err(_)) if call.link.has_failed_to_connect() => self.not_reached(),
                     Ok(Err(failure)) => self.refused(failure),
                     Err(_) => Need::error(CallError::NodeDown),
