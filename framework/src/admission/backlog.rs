@@ -19,8 +19,8 @@ use std::time::{Duration, Instant};
 const PERIOD: Duration = Duration::from_millis(125);
 /// The fewest departures in a period, so that one long handler does not decide alone.
 const DEPARTURES_MIN: usize = 2;
-/// A period also lasts until this part of the queue has left. A store answers in batches, so a short
-/// period says little about a long wait.
+/// A period also lasts until this part of the queue has left. A store answers in batches, so a
+/// short period says little about a long wait.
 const SAMPLE_DIVISOR: usize = 16;
 /// The wait to which an overloaded queue is shortened. It keeps its server busy through a hiccup.
 const TARGET: Duration = Duration::from_millis(500);

@@ -203,11 +203,11 @@ impl Moving {
             if self.under_way(handover) >= SPREAD_MAX && !Mutation::SpreadsAllAtOnce.is_planted() {
                 return;
             }
-            if granting.would_grant(cx, around, &spread.shard)
-                && !self.spreading.is_new(now, around, &spread.to)
-                && let Some(to) = around.members().locate(spread.to.process)
+            let lease = spread.lease();
+            if granting.would_grant(cx, around, &lease.0)
+                && !self.spreading.is_new(now, around, spread.target())
+                && let Some(to) = around.members().locate(spread.target().process)
             {
-                let lease = (spread.shard.clone(), spread.epoch);
                 self.spreading.begin(now, spread);
                 self.move_to_first(cx, around, saves, lease, &[to], Reason::Spread);
             }

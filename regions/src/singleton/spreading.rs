@@ -1,7 +1,7 @@
 //! Chooses the shards that this node hands to others, so that each node has its share (M9).
 //!
-//! Every node makes the same [plan](even_out) from the holders that it has heard of, and carries out
-//! its own part. Right after a change of the nodes, a shard moves only to a node that ranks higher
+//! Every node makes the same [plan](even_out) from the holders that it has heard of, and makes
+//! its own moves. Right after a change of the nodes, a shard moves only to a node that ranks higher
 //! for it. That gives a new node most of its share, and spares a rolling restart all other moves.
 //!
 //! No table says which nodes can run a name. A node that has refused a shard is left out of the
@@ -41,9 +41,19 @@ pub(super) struct Spreading {
 /// The move of a shard, which this node holds under `epoch`.
 #[derive(Clone)]
 pub(super) struct Spread {
-    pub(super) shard: ResourceId,
-    pub(super) epoch: Epoch,
-    pub(super) to: EligibleNode,
+    shard: ResourceId,
+    epoch: Epoch,
+    to: EligibleNode,
+}
+
+impl Spread {
+    pub(super) fn lease(&self) -> (ResourceId, Epoch) {
+        (self.shard.clone(), self.epoch)
+    }
+
+    pub(super) fn target(&self) -> &EligibleNode {
+        &self.to
+    }
 }
 
 /// One set of shards, while its moves are planned.

@@ -193,7 +193,7 @@ async fn ask_for_vote(
         let join = voter.join(raft_group.to_string(), name, address, Some(id.0));
         match join.timeout(JOIN_TIMEOUT).await {
             Ok(JoinReply::Refused(why)) => {
-                tracing::error!("the region does not accept this node as a voter: {why}");
+                tracing::error!("the region does not admit this node, which asks again: {why}");
             }
             Ok(JoinReply::Voter) => return false,
             Ok(JoinReply::Learner) => return true,

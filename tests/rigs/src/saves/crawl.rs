@@ -35,7 +35,7 @@ pub(super) async fn run(dir: &Path, keys: u64, memory_max: Option<u64>) -> Outco
     let read = move |number: u64| {
         let busy = number
             .is_multiple_of(CALLS_A_BUSY_ONE)
-            .then(|| number / CALLS_A_BUSY_ONE);
+            .then_some(number / CALLS_A_BUSY_ONE);
         let busy = busy.map(|it| carts.get(&format!("busy-{}", it % BUSY_KEYS)));
         let cart = carts.get(&format!("cart-{number}"));
         async move {

@@ -20,7 +20,7 @@ use super::cluster::{Layout, RunningCluster};
 use super::cost::{KEYS, value};
 use super::node::{BYSTANDER, CARTS, Cart};
 use crate::Outcome;
-use crate::testbed::Rig;
+use crate::testbed::{Rig, Testbed};
 
 const CAPACITY_SECONDS: u64 = 8;
 const FLOOD_SECONDS: u64 = 30;
@@ -68,17 +68,14 @@ struct Callers {
     tally: Mutex<Tally>,
 }
 
-/// Fails if a node dies, a lease expires, or a call ends otherwise than by a refusal or its deadline.
+/// Fails if a node dies, a lease expires, or a call fails that was neither refused nor late.
 pub(super) async fn run(dir: &Path, work: Work, factor: f64) -> Outcome {
     let mut cluster = RunningCluster::start(dir, Layout::THREE_REGIONS).await?;
     let mut order = async |flood| {
         for node in 0..3 {
             cluster.testbed.send(node, Order { work, flood }).await?;
         }
-        cluster
-            .testbed
-            .until("the calls", |it| it.is_idle())
-            .await?;
+        cluster.testbed.until("the calls", Testbed::is_idle).await?;
         Outcome::Ok(std::mem::take(&mut cluster.testbed.0))
     };
     let capacity = order(None).await?.rate(0, CAPACITY_SECONDS);
@@ -95,7 +92,7 @@ pub(super) async fn run(dir: &Path, work: Work, factor: f64) -> Outcome {
     );
     println!(
         "answers in each second: {:?}",
-        Vec::from_iter(tally.answered.values())
+        tally.answered.values().collect::<Vec<_>>()
     );
     for node in 0..3 {
         let log = std::fs::read_to_string(cluster.dir.join(format!("n{node}.log")))?;
@@ -130,7 +127,7 @@ pub(super) async fn carry_out(order: Order, cluster: &Cluster) -> Tally {
         );
         // Calls arrive from a thread of their own, as requests from outside would.
         tasks.spawn_blocking(move || {
-            own.arrive(&runtime, [capacity * factor, capacity / 5.0], &bystander)
+            own.arrive(&runtime, [capacity * factor, capacity / 5.0], &bystander);
         });
     } else {
         for _ in 0..if order.work == Work::Cpu { 4 } else { 128 } {

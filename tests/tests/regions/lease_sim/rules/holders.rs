@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use quorate_regions::id::{Ballot, Epoch, ProcessId};
 use quorate_regions::lease::{
-    BeginError, ClockReadings, ClockRole, Drift, Fence, Fenced, HolderCommand, LeaseClock,
-    RequestKind, Time, ValidityPeriod, valid_until,
+    BeginError, ClockReadings, ClockRole, Drift, Fence, Fenced, HolderCommand, LeaseClock, Outcome,
+    Reply, RequestKind, Time, ValidityPeriod, valid_until,
 };
 
 use super::super::scenario::{Link, Scenario, ScriptedProcess, TERM, global};
@@ -115,9 +115,17 @@ fn l07_a_renewal_takes_one_round_trip_while_other_leases_are_being_won() {
     assert!(scenario.attempt(&mut holder, &billing));
     let before = holder.holder.validity(&billing).unwrap().until;
     // The regions have granted the shard, and their answers are still on their way.
-    let mut candidate = scenario.process(1, [Open; 3]);
-    assert!(scenario.attempt(&mut candidate, &shard));
+    let mut rehearsal = Scenario::new(None);
+    let mut candidate = rehearsal.process(1, [Open; 3]);
+    let terms = rehearsal.win(&mut candidate, &shard).unwrap().terms;
     holder.holder.begin_attempt(scenario.now, &shard).unwrap();
+    for at in 0..3 {
+        let resource = shard.clone();
+        let accept = RequestKind::Accept { resource, terms };
+        let accept = holder.holder.request(&scenario.name(at), accept).unwrap();
+        let reply = scenario.exchange(at, &accept).reply;
+        assert!(matches!(reply, Reply::Outcome(Outcome::Accepted { .. })));
+    }
     holder.links = [HeldBack; 3];
     scenario.pass(11, &mut [&mut holder]);
     for (at, request) in std::mem::take(&mut holder.held_back) {
