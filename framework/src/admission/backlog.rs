@@ -18,9 +18,9 @@ use std::time::{Duration, Instant};
 /// The shortest time over which the pace of a queue, or the share of its misses, is measured.
 const PERIOD: Duration = Duration::from_millis(125);
 /// The fewest departures in a period, so that one long handler does not decide alone.
-const DEPARTURES_MIN: usize = 2;
-/// A period also lasts until this part of the queue has left. A store answers in batches, so a
-/// short period says little about a long wait.
+const DEPARTURES_MIN: u32 = 2;
+/// A period also lasts until this part of the queue has left, or for [`TARGET`]. A store answers in
+/// batches, so a short period says little about a long wait.
 const SAMPLE_DIVISOR: usize = 16;
 /// The wait to which an overloaded queue is shortened. It keeps its server busy through a hiccup.
 const TARGET: Duration = Duration::from_millis(500);
@@ -28,9 +28,10 @@ const TARGET: Duration = Duration::from_millis(500);
 const CALLS_A_MISS: u32 = 32;
 /// An overload ends after this time without one, and the time of a few departures.
 const CALM: Duration = Duration::from_secs(1);
-/// A queue grows if its wait rises by [`GROWTH_MIN`] in each such step.
+/// A queue grows if its wait rises by [`GROWTH_MIN`] in each such step, but for short pauses.
 const GROWTH_STEP: Duration = Duration::from_secs(1);
 const GROWTH_MIN: Duration = Duration::from_millis(250);
+const GROWTH_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// A burst may grow for this time, or for one part in so many of the time that its calls have.
 const BURST_TIME: Duration = Duration::from_secs(5);
 const BURST_DIVISOR: u32 = 6;
@@ -94,10 +95,10 @@ impl Backlog {
 
     /// Notes that so many calls have left the queue for their server.
     pub(super) fn note_departures(&mut self, now: Instant, count: u32) {
-        let mut departures_min = DEPARTURES_MIN;
+        let mut sample = 0;
         if let Some(tally) = &mut self.tally {
             tally.departed = tally.departed.saturating_add(count as usize);
-            departures_min = departures_min.max(tally.length / SAMPLE_DIVISOR);
+            sample = tally.length / SAMPLE_DIVISOR;
         }
         let Some((since, departures)) = &mut self.period else {
             self.period = Some((now, 0));
@@ -105,7 +106,8 @@ impl Backlog {
         };
         *departures = departures.saturating_add(count);
         let took = now.saturating_duration_since(*since);
-        if took >= PERIOD && *departures as usize >= departures_min {
+        let is_enough = *departures as usize >= sample || took >= TARGET;
+        if took >= PERIOD && *departures >= DEPARTURES_MIN && is_enough {
             self.paces = [self.paces[1], Some(took / *departures)];
             self.period = Some((now, 0));
         }
@@ -149,6 +151,9 @@ impl Backlog {
         let since = match self.growth {
             Some(last) if now < last.seen_at + GROWTH_STEP => return last.seen_at - last.since,
             Some(last) if self.wait(length.saturating_sub(last.length)) >= GROWTH_MIN => last.since,
+            Some(last) if now < last.seen_at + GROWTH_STEP + GROWTH_PAUSE_MAX => {
+                return last.seen_at - last.since;
+            }
             _ => now,
         };
         self.growth = Some(Growth {
@@ -311,6 +316,23 @@ mod tests {
             "{}",
             server.deadlines.len()
         );
+    }
+
+    #[test]
+    fn a_flood_that_pauses_is_still_refused_long_before_its_deadlines() {
+        let mut server = Server::new();
+        for _ in 0..3 {
+            server.run(2_000, 300, 30 * SECOND);
+            server.run(1_950, 100, 30 * SECOND);
+        }
+        assert!(server.backlog.is_overloaded());
+    }
+
+    #[test]
+    fn a_flood_is_measured_however_fast_its_queue_grows() {
+        let mut server = Server::new();
+        server.run(1_100, 10_000, 5 * SECOND);
+        assert_eq!(server.run(100, 10_000, 5 * SECOND).refused, 10_000);
     }
 
     #[test]

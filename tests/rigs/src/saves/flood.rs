@@ -22,7 +22,9 @@ use super::node::{BYSTANDER, CARTS, Cart};
 use crate::Outcome;
 use crate::testbed::{Rig, Testbed};
 
-const CAPACITY_SECONDS: u64 = 8;
+/// The time in which the shards find their nodes, and the actors gather idempotency keys.
+const WARM_SECONDS: u64 = 65;
+const CAPACITY_SECONDS: u64 = 10;
 const FLOOD_SECONDS: u64 = 30;
 /// The end of the flood, in which the answers are counted.
 const MEASURED_SECONDS: u64 = 20;
@@ -78,7 +80,9 @@ pub(super) async fn run(dir: &Path, work: Work, factor: f64) -> Outcome {
         cluster.testbed.until("the calls", Testbed::is_idle).await?;
         Outcome::Ok(std::mem::take(&mut cluster.testbed.0))
     };
-    let capacity = order(None).await?.rate(0, CAPACITY_SECONDS);
+    let closed = order(None).await?;
+    println!("answers to waiting callers: {:?}", closed.seconds());
+    let capacity = closed.rate(WARM_SECONDS, WARM_SECONDS + CAPACITY_SECONDS);
     let tally = order(Some((capacity / 3.0, factor))).await?;
     let rate = tally.rate(FLOOD_SECONDS - MEASURED_SECONDS, FLOOD_SECONDS);
     let recovery = tally.last_failure.saturating_sub(1_000 * FLOOD_SECONDS) as f64 / 1e3;
@@ -90,10 +94,7 @@ pub(super) async fn run(dir: &Path, work: Work, factor: f64) -> Outcome {
         "all calls succeed that begin {recovery:.1} s after the flood; errors: {:?}",
         tally.errors
     );
-    println!(
-        "answers in each second: {:?}",
-        tally.answered.values().collect::<Vec<_>>()
-    );
+    println!("answers in the flood: {:?}", tally.seconds());
     for node in 0..3 {
         let log = std::fs::read_to_string(cluster.dir.join(format!("n{node}.log")))?;
         if log.contains("not renewed in time") {
@@ -133,7 +134,7 @@ pub(super) async fn carry_out(order: Order, cluster: &Cluster) -> Tally {
         for _ in 0..if order.work == Work::Cpu { 4 } else { 128 } {
             let own = Arc::clone(&callers);
             tasks.spawn(async move {
-                while own.began.elapsed().as_secs() < CAPACITY_SECONDS {
+                while own.began.elapsed().as_secs() < WARM_SECONDS + CAPACITY_SECONDS {
                     Arc::clone(&own).call().await;
                 }
             });
@@ -216,6 +217,10 @@ impl Callers {
 }
 
 impl Tally {
+    fn seconds(&self) -> Vec<u64> {
+        self.answered.values().copied().collect()
+    }
+
     /// Returns the answers a second between two times.
     fn rate(&self, from: u64, to: u64) -> f64 {
         self.answered
