@@ -20,7 +20,12 @@ pub(crate) fn is_found(
         scenario().await
     });
     let failure = failure.unwrap_or_else(|| panic!("no seed finds {fault:?}"));
-    assert!(failure.reason().contains(reason), "{failure}");
+    // A fault may have several symptoms, and the schedule decides which of them shows first.
+    let mut symptoms = reason.split(" | ");
+    assert!(
+        symptoms.any(|it| failure.reason().contains(it)),
+        "{failure}"
+    );
     println!(
         "{fault:?} is found by seed {}: {}",
         failure.seed(),

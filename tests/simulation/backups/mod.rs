@@ -76,7 +76,7 @@ fn finds_a_snapshot_without_old_records() {
     is_found(
         Mutation::SnapshotLosesRecords,
         faultless,
-        "differ from its state",
+        "differ from its state | must appear once",
     );
 }
 

@@ -32,7 +32,8 @@ planted! {
     an_early_release: ActorMutation::ReleasesEarly, long_outage, "arrives twice";
     a_late_attempt: ActorMutation::TakesLateAttempts, late_attempt, "arrives twice";
     forgotten_marks: ActorMutation::ForgetsMarks, long_outage, "arrives twice";
-    a_cleaned_space_that_is_in_use: Mutation::CleansNamedSpace, transfers, "differs from its map";
+    a_cleaned_space_that_is_in_use: Mutation::CleansNamedSpace, transfers,
+        "differs from its map | has run twice";
     an_early_end_of_a_cleaning: Mutation::DropsSpaceRowEarly, transfers, "rows of forgotten";
     rows_without_their_space: ActorMutation::CreatesNoSpace, transfers, "rows of forgotten";
 }
