@@ -19,8 +19,8 @@ use std::time::{Duration, Instant};
 const PERIOD: Duration = Duration::from_millis(125);
 /// The fewest departures in a period, so that one long handler does not decide alone.
 const DEPARTURES_MIN: u32 = 2;
-/// A period also lasts until this part of the queue has left, or for [`TARGET`]. A store answers in
-/// batches, so a short period says little about a long wait.
+/// A period goes on until one in so many of the waiting calls has left, for at most [`TARGET`].
+/// A store answers in batches, so a short period says little about a long wait.
 const SAMPLE_DIVISOR: usize = 16;
 /// The wait to which an overloaded queue is shortened. It keeps its server busy through a hiccup.
 const TARGET: Duration = Duration::from_millis(500);
@@ -69,8 +69,8 @@ struct Tally {
 
 #[derive(Clone, Copy, Debug)]
 struct Overload {
-    /// Twice the length to which the queue has been shortened. Unlike a time, it does not change
-    /// with the errors of the measured pace.
+    /// Twice the longest admitted queue. A limit on the waiting time would follow the errors of the
+    /// measured pace.
     halves: usize,
     /// The end of the last period with too many misses.
     seen_at: Instant,

@@ -139,8 +139,8 @@ thread_local! {
     static REPLY_LINK: RefCell<Option<Arc<dyn NodeLink>>> = const { RefCell::new(None) };
 }
 
-/// Names the link of the reply that this thread reads, until this is dropped. Two nodes may have
-/// several sessions, and the first items of a stream come through that of its reply (S17).
+/// A guard that tells a stream which link its reply came through, while this thread reads the
+/// reply. Two nodes may have several sessions, and only that one has the stream's copies (S17).
 pub(crate) struct ReplyLink(());
 
 impl ReplyLink {
