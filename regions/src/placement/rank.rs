@@ -112,7 +112,7 @@ pub(crate) fn turn(
     Some(Turn { delay, better })
 }
 
-/// Returns a number that is the higher, the better `node` ranks for `resource` within its region.
+/// Returns the rendezvous score of `node` for `resource`. A higher score is a better rank.
 pub(crate) fn affinity(resource: &ResourceId, node: &EligibleNode) -> f64 {
     score(TextHash::of(resource), node)
 }

@@ -12,7 +12,7 @@ use super::queue::ItemQueue;
 use super::{NextItem, StreamError};
 use crate::runtime::lock::Mutex;
 
-/// The most items that a reader takes under one lock.
+/// The most items that a reader takes under one lock. The wire format depends on this number (W60).
 pub(crate) const LENT_ITEMS_MAX: usize = 64;
 
 pub(crate) struct Channel<T> {
@@ -80,7 +80,7 @@ impl<T> Channel<T> {
         next
     }
 
-    /// Gives waiting items to `read`, and removes as many as that returns. Unlike
+    /// Gives waiting items to `read`, which returns the number to remove. Unlike
     /// [`poll_next`](Self::poll_next), this does not take the lock for each item.
     pub(crate) fn poll_many(
         &self,
@@ -100,8 +100,8 @@ impl<T> Channel<T> {
         Poll::Ready(Ok(Some(count)))
     }
 
-    /// Shows `read` the first items but `from`, as soon as there are any, and removes none. Returns
-    /// the result of `read`, or 0 once the stream has a reader.
+    /// Shows `read` the waiting items from the position `from` on, and removes none. Returns the
+    /// result of `read`, or 0 if the stream has a reader or `from` has reached [`LENT_ITEMS_MAX`].
     pub(crate) fn poll_peek(
         &self,
         task: &mut Context<'_>,

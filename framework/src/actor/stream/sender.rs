@@ -63,8 +63,8 @@ impl<T: Send + 'static> StreamSender<T> {
         }
     }
 
-    /// Sends up to `count` items from `next`, as long as that has any and the stream has room. Only
-    /// the stream's single sending task may call this. `spare` is empty, and spares an allocation.
+    /// Sends up to `count` items from `next`, while the stream has room. Only the stream's single
+    /// sending task may call this. `spare` is an empty buffer that each call reuses.
     pub(crate) fn send_ready(
         &self,
         count: usize,
