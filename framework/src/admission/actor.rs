@@ -27,6 +27,8 @@ struct State {
     /// Whether the queue has an entry of each [`Priority`] for this actor.
     has_entry: [bool; 2],
     has_been_called: bool,
+    /// The deadline of the first call, until that call begins or waits in the queue.
+    first_deadline: Option<Instant>,
     /// The number of messages up to the last one that belongs to work which has begun.
     urgent: u32,
     /// The messages that waited at the last turn, and the count of those that had been begun.
@@ -70,6 +72,7 @@ impl ActorAdmission {
             phase: Phase::Running,
             has_entry: [false; 2],
             has_been_called: false,
+            first_deadline: None,
             urgent: 0,
             last_turn: (0, 0),
             backlog: None,
@@ -86,7 +89,9 @@ impl ActorAdmission {
         has_begun: bool,
     ) -> bool {
         let mut state = self.state.lock();
-        if !std::mem::replace(&mut state.has_been_called, true) || has_begun {
+        let is_first = !std::mem::replace(&mut state.has_been_called, true);
+        if is_first || has_begun {
+            state.first_deadline = (!has_begun).then_some(deadline);
             state.urgent = load.messages + 1;
         } else if state.backlog.is_some() || self.queue.may_refuse() {
             let now = Instant::now();
@@ -179,7 +184,7 @@ impl ActorAdmission {
             Priority::New
         };
         let has_entry = std::mem::replace(&mut state.has_entry[priority as usize], true);
-        let entry = (!has_entry).then(|| (priority, Arc::clone(self)));
+        let entry = (!has_entry).then(|| (priority, Arc::clone(self), state.first_deadline.take()));
         self.queue.recount(turns, entry);
     }
 }
@@ -205,6 +210,7 @@ impl State {
         // A new incarnation counts from 0.
         let departures = begun.checked_sub(before).unwrap_or(begun) as u32;
         self.urgent = self.urgent.saturating_sub(departures);
+        self.first_deadline.take_if(|_| self.urgent == 0);
         if departures < waited && waiting > 0 {
             if departures > 0 {
                 let backlog = self.backlog.get_or_insert_default();

@@ -6,7 +6,7 @@
 //!
 //! Locks are taken in this order: an actor's, the queue's, the scheduler's.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
@@ -42,6 +42,10 @@ struct State {
     /// The waiters of each [`Priority`]. Each has an actor at most once, and a start for each
     /// request that a shard serves.
     waiters: [VecDeque<Waiter>; 2],
+    /// The actors that wait with their first calls, by deadline and number. Loads end in any order,
+    /// so the order in which new actors come to wait is not that of their calls.
+    new_actors: BTreeMap<(Instant, u32), Arc<ActorAdmission>>,
+    new_actors_numbered: u32,
     /// The number of actors and starts that wait, and of the turns that their messages need.
     waiting: usize,
     turns: usize,
@@ -54,6 +58,14 @@ struct State {
 
 enum Waiter {
     Actor(Arc<ActorAdmission>),
+    /// A turn for the first of the [new actors](State::new_actors).
+    NewActor,
+    Start(oneshot::Sender<StoreSlot>),
+}
+
+/// A waiter whose turn has come.
+enum Next {
+    Actor(Priority, Arc<ActorAdmission>),
     Start(oneshot::Sender<StoreSlot>),
 }
 
@@ -87,6 +99,8 @@ impl AdmissionQueue {
             scheduler,
             state: Mutex::new(State {
                 waiters: Default::default(),
+                new_actors: BTreeMap::new(),
+                new_actors_numbered: 0,
                 waiting: 0,
                 turns: 0,
                 released: 0,
@@ -185,15 +199,15 @@ impl AdmissionQueue {
     }
 
     /// Notes that an actor waits for `after` turns instead of `before`, of which 0 is no wait.
-    /// `entry` also gives the actor a place among the waiters.
+    /// `entry` also gives the actor a place among the waiters, with the deadline of a first call.
     pub(super) fn recount(
         self: &Arc<Self>,
         (before, after): (usize, usize),
-        entry: Option<(Priority, Arc<ActorAdmission>)>,
+        entry: Option<(Priority, Arc<ActorAdmission>, Option<Instant>)>,
     ) {
         self.change(|state| {
-            if let Some((priority, actor)) = entry {
-                state.waiters[priority as usize].push_back(Waiter::Actor(actor));
+            if let Some((priority, actor, first_deadline)) = entry {
+                state.push(priority, actor, first_deadline);
             }
             state.turns = state.turns + after - before;
             state.waiting = state.waiting + usize::from(after > 0) - usize::from(before > 0);
@@ -229,27 +243,42 @@ impl AdmissionQueue {
 }
 
 impl State {
-    fn pop(&mut self) -> Option<(Priority, Waiter)> {
+    fn push(&mut self, priority: Priority, actor: Arc<ActorAdmission>, first: Option<Instant>) {
+        self.waiters[priority as usize].push_back(match first {
+            Some(deadline) => {
+                self.new_actors_numbered = self.new_actors_numbered.wrapping_add(1);
+                (self.new_actors).insert((deadline, self.new_actors_numbered), actor);
+                Waiter::NewActor
+            }
+            None => Waiter::Actor(actor),
+        });
+    }
+
+    fn pop(&mut self) -> Option<Next> {
         self.released = self.released.wrapping_add(1);
         let mut order = [Priority::Begun, Priority::New];
         if self.released.is_multiple_of(TURNS_A_NEW_ONE) {
             order.reverse();
         }
         let pop = |it: Priority| Some((it, self.waiters[it as usize].pop_front()?));
-        let next = order.into_iter().find_map(pop)?;
-        // The first call of the new actor is the departure, because that call takes the time.
-        if matches!(next.1, Waiter::Start(_)) {
-            (self.waiting, self.turns) = (self.waiting - 1, self.turns - 1);
-        }
-        Some(next)
+        let (priority, waiter) = order.into_iter().find_map(pop)?;
+        Some(match waiter {
+            Waiter::Actor(actor) => Next::Actor(priority, actor),
+            Waiter::NewActor => Next::Actor(priority, self.new_actors.pop_first()?.1),
+            Waiter::Start(start) => {
+                // The first call of the new actor is the departure, because it takes the time.
+                (self.waiting, self.turns) = (self.waiting - 1, self.turns - 1);
+                Next::Start(start)
+            }
+        })
     }
 }
 
 impl DeferredQueue for AdmissionQueue {
     fn release(self: Arc<Self>) -> Option<Runnable> {
         match self.change(State::pop)? {
-            (priority, Waiter::Actor(actor)) => actor.release(priority),
-            (_, Waiter::Start(start)) => {
+            Next::Actor(priority, actor) => actor.release(priority),
+            Next::Start(start) => {
                 drop(start.send(self.store_slot(SlotKind::Load)));
                 None
             }

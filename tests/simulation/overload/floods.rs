@@ -182,7 +182,8 @@ fn finds_a_node_without_admission() {
 
 #[test]
 fn a_burst_that_fits_its_deadlines_is_answered() {
-    simulate(async || {
+    // The seed decides the order in which the loads of new keys end.
+    Simulation::new().replays(0).seeds(6).run(async || {
         let cluster = one_node().await?;
         for flood in [Flood::KEYS, Flood::SINGLETON] {
             let call = |number| {
