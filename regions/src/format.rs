@@ -134,16 +134,6 @@ pub(crate) fn encode<T: Serialize + ?Sized>(
     postcard::to_stdvec(&(version.0, value))
 }
 
-/// Encodes a value into one allocation without spare room.
-pub(crate) fn encode_exactly<T: Serialize>(
-    version: FormatVersion,
-    value: &T,
-) -> postcard::Result<Vec<u8>> {
-    let value = (version.0, value);
-    let size = postcard::serialize_with_flavor(&value, postcard::ser_flavors::Size::default())?;
-    postcard::to_extend(&value, Vec::with_capacity(size))
-}
-
 /// Decodes a value. Returns its version, too.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<(FormatVersion, T), DecodeError> {
     let (version, bytes) = take_version(bytes)?;

@@ -45,8 +45,6 @@ const SMALL_BYTES_MAX: u32 = 2_048;
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ShardRows {
     id: ResourceId,
-    #[serde(skip)]
-    own_key: Bytes,
     /// Stands for the id in keys. A shard that was never written has 0, and no rows.
     number: u32,
     pub(super) fence: Option<Epoch>,
@@ -57,16 +55,13 @@ pub(crate) struct ShardRows {
 
 impl ShardRows {
     pub(super) fn read(table: &dyn RowTable, id: &ResourceId) -> io::Result<Self> {
-        let own_key = shard_key(id);
-        let rows = get(table, &own_key)?.unwrap_or_else(|| Self {
+        Ok(get(table, &shard_key(id))?.unwrap_or_else(|| Self {
             id: id.clone(),
-            own_key: Bytes::new(),
             number: 0,
             fence: None,
             oldest: None,
             totals: ShardTotals::default(),
-        });
-        Ok(Self { own_key, ..rows })
+        }))
     }
 
     /// Lets `change` write rows of this shard, and stores the shard's own row after it.
@@ -80,7 +75,7 @@ impl ShardRows {
             put(table, vec![COUNT].into(), &self.number)?;
         }
         let changed = change(&mut self, table)?;
-        put(table, std::mem::take(&mut self.own_key), &self)?;
+        put(table, shard_key(&self.id), &self)?;
         Ok(changed)
     }
 
@@ -298,7 +293,7 @@ impl ShardRows {
 }
 
 fn shard_key(id: &ResourceId) -> Bytes {
-    format!("{}{id}", char::from(SHARD)).into_bytes().into()
+    [&[SHARD], id.to_string().as_bytes()].concat().into()
 }
 
 fn is_large(head: Head) -> bool {
@@ -316,8 +311,8 @@ fn get<T: DeserializeOwned>(table: &dyn RowTable, key: &[u8]) -> io::Result<Opti
 }
 
 fn put(table: &mut dyn RowTableMut, key: Bytes, value: &impl Serialize) -> io::Result<()> {
-    let value = format::encode_exactly(FormatVersion::RECORDS, value).map_err(io::Error::other)?;
-    table.set(key, Some(value.into()))
+    let value = format::encode(FormatVersion::RECORDS, value).map_err(io::Error::other)?;
+    table.set(key, Some(value.into_boxed_slice().into()))
 }
 
 fn decode<T: DeserializeOwned>(value: &[u8]) -> io::Result<T> {
