@@ -31,7 +31,10 @@ impl Config {
 fn loss_of_a_region(config: &Config) -> Option<(String, &'static str)> {
     let (regions, singletons) = (&config.regions, &config.singletons);
     if regions.len() < 3 {
-        let why = format!("the cluster has {} regions", regions.len());
+        let why = match regions.len() {
+            1 => "the cluster has one region".to_owned(),
+            count => format!("the cluster has {count} regions"),
+        };
         return Some((why, "three regions, one of which may be a witness"));
     }
     if regions.values().filter(|region| !region.witness).count() < 2 {
