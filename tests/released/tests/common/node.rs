@@ -30,6 +30,17 @@ pub(crate) struct Node {
 
 impl Node {
     pub(crate) fn new(dir: &Path, regions: [&str; NODES], number: usize, program: &str) -> Self {
+        Self::with_config(dir, regions, number, program, |config| config)
+    }
+
+    /// As `new`, with further keys in the node's file.
+    pub(crate) fn with_config(
+        dir: &Path,
+        regions: [&str; NODES],
+        number: usize,
+        program: &str,
+        configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
+    ) -> Self {
         let address = |node: usize| format!("127.77.4.{}:7400", node + 1);
         let mut config = Config::builder("bank")
             .node(regions[number], &format!("n{number}"))
@@ -44,7 +55,7 @@ impl Node {
             config = config.region(region, voters, addresses);
             config = config.set(&format!("regions.{region}.initial_voters"), names);
         }
-        let file = dir.join(format!("n{number}.toml"));
+        let (config, file) = (configure(config), dir.join(format!("n{number}.toml")));
         std::fs::write(&file, config.to_string()).expect("a file");
         let process = Process::start(program, &file, number, 0);
         Self {
