@@ -119,6 +119,11 @@ impl Writer<'_> {
         self.steps.spend(1)?;
         match step {
             Step::Copy(size) => to.copy(at, input.bytes(from, *size)?),
+            Step::Integer(old, new, index) => {
+                if !old.convert((input, from), *new, &mut to.bytes[at..])? {
+                    return Err(Mismatch::narrowed(&self.conversion.narrowed[*index]));
+                }
+            }
             Step::Text => self.text(input.text(from)?, to, at)?,
             Step::EmptyText => self.text("", to, at)?,
             Step::Ref if self.form == Form::Saved => {

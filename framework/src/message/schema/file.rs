@@ -5,6 +5,7 @@
 //! children SUPERVISOR TYPE
 //! table ACTOR.TABLE TYPE
 //! keys ACTOR.TABLE TYPE
+//! effect NAME TYPE
 //! name NAME TYPE
 //! instance ACTOR#COUNT TYPE
 //! method ACTOR.METHOD ARGUMENTS REPLY
@@ -66,7 +67,7 @@ impl SchemaLine {
         let words: Vec<_> = text.split_ascii_whitespace().collect();
         let (kind, name, stored, reply) = match words[..] {
             [
-                kind @ ("state" | "children" | "table" | "keys" | "name" | "instance"),
+                kind @ ("state" | "children" | "table" | "keys" | "effect" | "name" | "instance"),
                 name,
                 stored,
             ] => (kind, name, stored, None),

@@ -12,6 +12,7 @@
 //! plan       compares two layouts, without a value
 //! input      reads an archive that nobody has validated
 //! convert    carries out a plan on an archive
+//! integer    converts a number to a wider type, and back if it fits
 //! json       an archive as JSON; `display` has the texts of times, ids and bytes
 //! signature  the arguments and the reply of a method, and their conversion for a caller
 //! file       the schema file, which lists the earlier types of a program
@@ -22,6 +23,7 @@ mod convert;
 mod display;
 mod file;
 mod input;
+mod integer;
 mod json;
 mod layout;
 mod own;

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use super::integer::Integer;
 use super::layout::{LaidField, LaidVariant, Layout, Structure};
 
 /// The way from the archives of one type to those of another.
@@ -15,6 +16,10 @@ pub struct Conversion {
     pub(crate) unknown_variants: Vec<String>,
     /// The paths of the optional fields that the reader lacks. A value that sets one is refused.
     pub(crate) unknown_fields: Vec<String>,
+    /// The paths of the integers whose type is smaller at the reader. A large value is refused.
+    pub(crate) narrowed: Vec<String>,
+    /// Whether any integer has another type at the reader.
+    pub(crate) changes_integers: bool,
     /// The paths of the ignorable fields that the reader lacks.
     pub(crate) dropped_fields: Vec<String>,
     /// The paths of those in the elements of a set, one for each set.
@@ -36,6 +41,9 @@ pub(super) struct Values {
 pub(super) enum Step {
     /// Copies so many bytes.
     Copy(usize),
+    /// The old and the new type. The number is an index of [`Conversion::narrowed`], which is used
+    /// only for a value that does not fit.
+    Integer(Integer, Integer, usize),
     Text,
     Ref,
     List(Box<Values>),
@@ -96,6 +104,7 @@ impl Conversion {
         match Self::between(writer, reader).or_else(|_| Self::plan(writer, reader)) {
             Ok(plan) => (plan.mismatches.into_iter())
                 .chain(plan.unknown_fields.iter().map(|it| Mismatch::gone(it)))
+                .chain(plan.narrowed.iter().map(|it| Mismatch::narrowed(it)))
                 .chain(
                     plan.unknown_variants
                         .iter()
@@ -124,6 +133,8 @@ impl Conversion {
             root: None,
             unknown_variants: Vec::new(),
             unknown_fields: Vec::new(),
+            narrowed: Vec::new(),
+            changes_integers: false,
             dropped_fields: Vec::new(),
             thinned_sets: Vec::new(),
             mismatches: Vec::new(),
@@ -140,9 +151,9 @@ impl Conversion {
         self.lacking_parts() == 0
     }
 
-    /// Returns the number of variants and optional fields that the reader lacks.
+    /// Returns the number of variants, optional fields and wide integers that the reader lacks.
     pub(crate) fn lacking_parts(&self) -> usize {
-        self.unknown_variants.len() + self.unknown_fields.len()
+        self.unknown_variants.len() + self.unknown_fields.len() + self.narrowed.len()
     }
 
     fn values(&mut self, old: &Layout, new: &Layout, path: &str) -> Result<Values, Mismatch> {
@@ -171,8 +182,12 @@ impl Conversion {
                 "keep its type, and add an `Option` field with the new one",
             )
         };
+        if matches!(&old.structure, Structure::Union(variants) if variants.is_empty()) {
+            // The type has no value that could be misread.
+            return Ok(Step::Variants(BTreeMap::new()));
+        }
         if old.word != new.word {
-            return Err(other_type());
+            return self.integer(old, new, path).ok_or_else(other_type);
         }
         if old.has_same_archives(new)
             && old.size == new.size
@@ -230,6 +245,16 @@ impl Conversion {
             (Structure::Union(old), Structure::Union(new)) => self.variants(word, old, new, path),
             _ => return Err(other_type()),
         })
+    }
+
+    fn integer(&mut self, old: &Layout, new: &Layout, path: &str) -> Option<Step> {
+        let (old, new, index) = (Integer::of(old)?, Integer::of(new)?, self.narrowed.len());
+        if !old.widens_to(new) {
+            self.narrowed
+                .push(new.widens_to(old).then(|| path.to_owned())?);
+        }
+        self.changes_integers = true;
+        Some(Step::Integer(old, new, index))
     }
 
     fn variants(
@@ -365,15 +390,24 @@ impl Mismatch {
     }
 
     pub(crate) fn gone(path: &str) -> Self {
-        let remedy = "mark it `#[ignorable]` in one version, and remove it in the next";
+        let remedy = "mark it `#[ignorable]` in one version, and remove it in the next; or give a \
+                      renamed field `#[was = \"..\"]`";
         Self::at(path, "is a field that the reader's type lacks", remedy)
+    }
+
+    pub(crate) fn narrowed(path: &str) -> Self {
+        Self::at(
+            path,
+            "is too wide for the reader's integer",
+            "keep the wider type",
+        )
     }
 
     pub(crate) fn unknown_variant(path: &str) -> Self {
         Self::at(
             path,
             "is a variant that the reader's type lacks",
-            "keep the variant",
+            "keep the variant, or give a renamed one `#[was = \"..\"]`",
         )
     }
 }

@@ -167,6 +167,11 @@ impl StoredTypes {
             .iter()
             .map(|it| Conversion::between(writer, &it.layout));
         let mut all: Vec<_> = readers.enumerate().collect();
+        // A type with the writer's integers is the one that the `from` was written for.
+        let changes = |it: &ReaderConversion| it.1.as_ref().map(|it| it.changes_integers).ok();
+        if all.iter().any(|it| changes(it) == Some(false)) {
+            all.retain(|it| changes(it) != Some(true));
+        }
         let differs =
             |(index, _): &ReaderConversion| self.readers[*index].layout.shape != writer.shape;
         let lacking =

@@ -156,6 +156,7 @@ impl PresentType {
         let wording = match kind {
             "children" => &CHILDREN,
             "table" => &TABLE,
+            "effect" => &EFFECT,
             _ => &STATE,
         };
         verdict.compare(old, &self.stored.readers[reader].layout, wording);
@@ -182,6 +183,11 @@ const TABLE: Wording = Wording {
     root: "",
     values: "entries",
     last_resort: "keep the old type and add it to the table by `Table::from`",
+};
+const EFFECT: Wording = Wording {
+    root: "",
+    values: "inputs",
+    last_resort: "keep the effect and its function, and add one with another name",
 };
 const CHILDREN: Wording = Wording {
     root: "",
@@ -210,9 +216,14 @@ impl Verdict {
                 "all data that is stored under it is hidden",
                 "in its `Name::new(..)`, and as the same kind of actor",
             ),
+            "effect" => (
+                "its saved effects are stuck",
+                "with its function, until `quorate messages` lists none of them",
+            ),
             "method" => (
                 "calls from older nodes fail, and its reminders are stuck",
-                RENAMED,
+                "give a renamed method `#[was = \"..\"]`, or give a renamed actor its old name by \
+                 `#[actor(name = \"..\")]`",
             ),
             _ => ("its saved data is not read", RENAMED),
         };
@@ -285,6 +296,11 @@ impl Verdict {
             (
                 way_back.unknown_fields,
                 "is new; if it is set, older versions refuse the",
+            ),
+            (
+                way_back.narrowed,
+                "is wider; if its value does not fit the old type, or their Quorate is before \
+                 0.1.3, older versions refuse the",
             ),
             (
                 way_back.unknown_variants,

@@ -94,8 +94,7 @@ fn fits(old: &Type, new: &Type) -> bool {
     };
     let fields_fit = |old, new| covers(old, new) && covers(new, old);
     match (old, new) {
-        (Type::Number(old), Type::Number(new)) => old == new,
-        (Type::Text, Type::Text) => true,
+        (Type::Number(_), Type::Number(_)) | (Type::Text, Type::Text) => true,
         (Type::Struct(old), Type::Struct(new)) => fields_fit(old, new),
         (Type::Enum(old), Type::Enum(new)) => old.iter().all(|old| {
             new.iter()
@@ -120,6 +119,14 @@ fn expected(old: &Type, new: &Type, value: &Value) -> Result<Value, &'static str
                 .find(|it| it.name == old.name)
                 .ok_or("is a variant")?;
             (vec![new.tag], &old.fields, &new.fields)
+        }
+        (Type::Number(_), Type::Number(size)) => {
+            let mut bytes = value.0.clone();
+            if bytes.iter().skip(*size).any(|it| *it != 0) {
+                return Err("is too wide");
+            }
+            bytes.resize(*size, 0);
+            return Ok(Value(bytes, vec![]));
         }
         _ => return Ok(value.clone()),
     };
