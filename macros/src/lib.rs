@@ -15,6 +15,7 @@ mod message;
 mod probe;
 mod supervisor;
 mod types;
+mod was;
 
 use proc_macro::TokenStream;
 

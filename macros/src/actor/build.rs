@@ -97,7 +97,7 @@ pub(crate) fn build(
                 items.push(tokens.clone());
                 continue;
             }
-            ItemInput::Method(method) => &checked_pipelined(method, problems),
+            ItemInput::Method(method) => &checked_marks(method, problems),
         };
         match with_names(&method.attrs, HOOKS)[..] {
             [] if is_message(method) => {
@@ -160,11 +160,23 @@ fn generics(input: &ImplInput, ty: &SelfType) -> Generics {
     generics
 }
 
-/// Checks `#[pipelined]`, and removes it where it has no place, so that there is one error.
-fn checked_pipelined(method: &MethodInput, problems: &mut Problems) -> MethodInput {
+/// Checks `#[pipelined]` and `#[was]`, and removes them where they have no place, so that there is
+/// one error.
+fn checked_marks(method: &MethodInput, problems: &mut Problems) -> MethodInput {
     let mut checked = method.clone();
+    let is_misplaced = !is_message(method) || !with_names(&method.attrs, HOOKS).is_empty();
+    for attribute in with_names(&method.attrs, &["was"])
+        .into_iter()
+        .filter(|_| is_misplaced)
+    {
+        problems.at(
+            attribute,
+            "the name of a hook or a private method is not stored: remove this",
+        );
+        checked.attrs.retain(|it| it != attribute);
+    }
     for attribute in with_names(&method.attrs, &["pipelined"]) {
-        if !is_message(method) || !with_names(&method.attrs, HOOKS).is_empty() {
+        if is_misplaced {
             problems.at(
                 attribute,
                 "only a message can be pipelined, and no hook or private method: remove this",
@@ -258,9 +270,11 @@ fn add_hook(hooks: &mut Hooks, hook: Hook, problems: &mut Problems) {
 /// arguments and have a receiver.
 fn as_message(method: &MethodInput) -> TokenStream {
     let mut method = allow_unused_context(method.clone());
-    method
-        .attrs
-        .retain(|it| !it.path().is_ident("reminded") && !it.path().is_ident("pipelined"));
+    method.attrs.retain(|it| {
+        !["reminded", "pipelined", "was"]
+            .iter()
+            .any(|name| it.path().is_ident(name))
+    });
     quote!(#[allow(unreachable_pub, clippy::needless_pass_by_value, clippy::unnecessary_wraps, clippy::unused_self)] #method)
 }
 

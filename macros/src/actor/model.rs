@@ -170,6 +170,14 @@ impl Message {
         self.port().unwrap_or(&self.output)
     }
 
+    /// Returns the name by which reminders and other nodes know the method.
+    pub(crate) fn stored_name(&self) -> String {
+        crate::was::stored_name(
+            &self.input.attrs,
+            syn::ext::IdentExt::unraw(&self.ident).to_string(),
+        )
+    }
+
     /// Returns the earlier arguments of reminders: `Old` of `#[reminded(from = Old)]`.
     pub(crate) fn reminded_from(&self, problems: &mut Problems) -> Vec<Type> {
         let attributes = self.attributes(&["reminded"]).into_iter();

@@ -5,13 +5,14 @@
 
 use std::collections::HashMap;
 
+use syn::ext::IdentExt as _;
 use syn::{GenericParam, Ident, ReceiverKind, Safety, Type};
 
 use super::model::{Actor, Hook, Message, Param, ParamKind, last_segment, type_argument};
 use super::names;
 use super::saved_state::ONE_STATE;
 use crate::diag::Problems;
-use crate::types;
+use crate::{types, was};
 
 /// Most arguments of a message. Archives are implemented for tuples of this length.
 const ARGUMENTS_MAX: usize = 8;
@@ -24,6 +25,9 @@ pub(crate) fn validate(actor: &mut Actor, problems: &mut Problems) {
         check_message(message, &actor.ty.ident, local, problems);
         problems.len() == before
     });
+    let messages = actor.messages.iter();
+    let names = messages.map(|it| (&it.input.attrs[..], it.ident.unraw().to_string()));
+    was::check(&names.collect::<Vec<_>>(), problems);
     guard_send(actor);
     check_variants(actor, problems);
     check_hooks(actor, problems);

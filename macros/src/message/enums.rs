@@ -30,11 +30,16 @@ pub(super) fn needs_copy(input: &DeriveInput) -> bool {
 /// Removes the attributes that only `#[message]` and its derives know.
 pub(super) fn without_helpers(mut input: DeriveInput) -> DeriveInput {
     let strip = |attrs: &mut Vec<Attribute>| {
-        for name in ["rkyv", "message", "ignorable"] {
+        for name in ["rkyv", "message", "ignorable", "was"] {
             attributes::take(attrs, name);
         }
     };
     strip(&mut input.attrs);
+    if let Data::Enum(data) = &mut input.data {
+        for variant in &mut data.variants {
+            attributes::take(&mut variant.attrs, "was");
+        }
+    }
     for field in fields_mut(&mut input.data) {
         strip(&mut field.attrs);
     }

@@ -11,13 +11,13 @@ use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote, quote_spanned};
 use syn::ext::IdentExt;
 use syn::spanned::Spanned;
-use syn::{Data, DeriveInput, Field, Fields, Generics, parse_quote};
+use syn::{Attribute, Data, DeriveInput, Field, Fields, Generics, parse_quote};
 
 use super::attributes::{self, Conditional, cfgs, rkyv_has};
-use super::{enums, hidden_name};
+use super::{enums, hidden_name, own_name};
 use crate::diag::Problems;
 use crate::probe::Probe;
-use crate::types;
+use crate::{types, was};
 
 pub(crate) fn expand(mut input: DeriveInput, problems: Problems) -> TokenStream {
     let errors = problems.into_tokens();
@@ -101,7 +101,8 @@ impl Parts {
             }
             Data::Enum(data) => {
                 let variants = data.variants.iter_mut().map(|variant| {
-                    let (cfgs, name) = (cfgs(&variant.attrs), variant.ident.unraw().to_string());
+                    let name = take_name(&mut variant.attrs, variant.ident.unraw().to_string());
+                    let cfgs = cfgs(&variant.attrs);
                     let tag = variant.discriminant.as_ref();
                     let tag =
                         tag.map_or_else(|| quote!(None), |(_, tag)| quote!(Some(const { #tag })));
@@ -116,8 +117,8 @@ impl Parts {
 
     fn fields(&mut self, fields: &mut Fields, variant_cfgs: &TokenStream) -> TokenStream {
         let fields = fields.iter_mut().enumerate().map(|(index, field)| {
-            let name = field.ident.as_ref();
-            let name = name.map_or_else(|| index.to_string(), |it| it.unraw().to_string());
+            let name = own_name(index, field);
+            let name = take_name(&mut field.attrs, name);
             let mut cfgs = cfgs(&field.attrs);
             cfgs.extend(variant_cfgs.clone());
             let (shape, schema) = self.shape_and_schema(field, &cfgs);
@@ -211,4 +212,11 @@ impl Parts {
         let clause = self.generics.make_where_clause();
         clause.predicates.push(parse_quote!(#bound));
     }
+}
+
+/// Returns the name under which a field or a variant is stored, and removes its `#[was]`.
+fn take_name(attrs: &mut Vec<Attribute>, own: String) -> String {
+    let name = was::stored_name(attrs, own);
+    attributes::take(attrs, "was");
+    name
 }

@@ -12,6 +12,7 @@ mod validate;
 
 use proc_macro2::{Ident, Span, TokenStream};
 use quote::{ToTokens, format_ident};
+use syn::ext::IdentExt as _;
 use syn::visit_mut::{self, VisitMut};
 use syn::{Data, DeriveInput, Field, PathSegment, parse_quote};
 
@@ -62,6 +63,12 @@ fn fields_mut(data: &mut Data) -> Vec<&mut Field> {
             .collect(),
         Data::Union(_) => Vec::new(),
     }
+}
+
+/// Returns the name of a field, or its index if it has none.
+fn own_name(index: usize, field: &Field) -> String {
+    let name = field.ident.as_ref();
+    name.map_or_else(|| index.to_string(), |it| it.unraw().to_string())
 }
 
 /// Returns the name of a generated item that stands in the user's scope.

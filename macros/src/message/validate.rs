@@ -1,10 +1,11 @@
 //! Checks that a type can be a message, and says at the wrong token what to write instead.
 
-use syn::{Data, DeriveInput, Field, Ident, Meta, Type};
+use syn::ext::IdentExt as _;
+use syn::{Attribute, Data, DeriveInput, Field, Fields, Ident, Meta, Type};
 
-use super::{attributes, fields_mut};
+use super::{attributes, fields_mut, own_name};
 use crate::diag::Problems;
-use crate::types;
+use crate::{types, was};
 
 /// The next step for a checked type.
 pub(crate) enum Outcome {
@@ -52,6 +53,7 @@ pub(crate) fn validate(input: &mut DeriveInput, problems: &mut Problems) -> Outc
             }
         }
     }
+    check_old_names(input, problems);
     let mut outcome = Outcome::Expand;
     for field in fields_mut(&mut input.data) {
         check_attributes(field, problems);
@@ -68,6 +70,56 @@ pub(crate) fn validate(input: &mut DeriveInput, problems: &mut Problems) -> Outc
         }
     }
     outcome
+}
+
+fn check_old_names(input: &mut DeriveInput, problems: &mut Problems) {
+    for misplaced in attributes::take(&mut input.attrs, "was") {
+        problems.at(
+            misplaced.meta,
+            "the name of a type is not stored: remove this",
+        );
+    }
+    match &input.data {
+        Data::Struct(data) => check_field_names(&data.fields, problems),
+        Data::Enum(data) => {
+            let variants = data.variants.iter();
+            check_names(
+                variants.map(|it| (&it.attrs[..], it.ident.unraw().to_string())),
+                problems,
+            );
+            for variant in &data.variants {
+                check_field_names(&variant.fields, problems);
+            }
+        }
+        Data::Union(_) => {}
+    }
+}
+
+fn check_field_names(fields: &Fields, problems: &mut Problems) {
+    let fields = fields.iter().enumerate();
+    check_names(
+        fields.map(|(index, it)| (&it.attrs[..], own_name(index, it))),
+        problems,
+    );
+}
+
+fn check_names<'a>(
+    items: impl Iterator<Item = (&'a [Attribute], String)>,
+    problems: &mut Problems,
+) {
+    let items: Vec<_> = items.collect();
+    for mark in items
+        .iter()
+        .flat_map(|(attrs, _)| attributes::find(attrs, "was"))
+    {
+        if !mark.conditions.is_empty() {
+            problems.at(
+                mark.meta,
+                "a name is stored in the same form in every build: remove the `cfg_attr`",
+            );
+        }
+    }
+    was::check(&items, problems);
 }
 
 fn check_attributes(field: &mut Field, problems: &mut Problems) {

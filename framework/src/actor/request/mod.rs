@@ -38,8 +38,8 @@ pub(crate) use self::error::Refusal;
 pub use self::error::{CallError, CastError};
 pub(crate) use self::failure::{Failure, with_refusal};
 pub use self::handler_error::HandlerError;
-pub(crate) use self::method::Interface;
 pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire, OlderArguments};
+pub(crate) use self::method::{Interface, stored_name};
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::RawRef;
 

@@ -38,7 +38,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         .map(|message| message.ident.unraw().to_string());
     let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>::POLICY);
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
-    let pipelined = pipelined(actor);
+    let (pipelined, renamed) = (pipelined(actor), renamed(actor));
     let state = super::start::state_constants(actor);
     let where_send = where_send(actor);
     let (generics, _) = declared(actor);
@@ -56,6 +56,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             const POLICY: ::quorate::Policy = #policy;
             const METHODS: &'static [&'static str] = &[#(#names),*];
             #state
+            #renamed
             #pipelined
             #dispatch
             #conversions
@@ -106,6 +107,22 @@ fn dispatch(actor: &Actor) -> TokenStream {
             }
         }
     }
+}
+
+/// Generates `RENAMED`, if any method has `#[was]`.
+fn renamed(actor: &Actor) -> Option<TokenStream> {
+    let marked = actor
+        .messages
+        .iter()
+        .filter(|it| !it.attributes(&["was"]).is_empty());
+    let pairs = marked.map(|message| {
+        let (cfgs, own) = (cfgs(message), message.ident.unraw().to_string());
+        let stored = message.stored_name();
+        quote!(#cfgs (#own, #stored))
+    });
+    let pairs: Vec<_> = pairs.collect();
+    (!pairs.is_empty())
+        .then(|| quote!(const RENAMED: &'static [(&'static str, &'static str)] = &[#(#pairs),*];))
 }
 
 /// Generates `is_pipelined`, if any method has `#[pipelined]`.

@@ -75,7 +75,10 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
     let (wire, travels) = if actor.options.local {
         (quote!(::core::option::Option::None), TokenStream::new())
     } else {
-        (outgoing(actor, &name), travels(actor, message))
+        (
+            outgoing(actor, &message.stored_name()),
+            travels(actor, message),
+        )
     };
     let (where_send, reply_type) = (where_send(actor), type_at("Reply", reply, reply));
     let inline_call = inline_call(actor, message);
@@ -209,7 +212,7 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
         envelope_ident(actor),
         &message.variant,
     );
-    let name = message.ident.unraw().to_string();
+    let name = message.stored_name();
     let id_and_shape = id_and_shape(actor, &name, &method);
     // The validation has reported the problems.
     let older = message.reminded_from(&mut Problems::default());

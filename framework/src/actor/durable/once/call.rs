@@ -13,7 +13,7 @@ use crate::actor::durable::pipeline;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::node_link::{ReceivedReply, archived};
-use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request};
+use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request, stored_name};
 use crate::admission::RetryBudget;
 use crate::header::ref_name::RefName;
 use crate::message::form::Form;
@@ -157,7 +157,7 @@ impl<M: Method> OnceCall<'_, M> {
             Attempt {
                 key: self.key,
                 age: self.earlier,
-                digest: digest(M::NAME, &lasting),
+                digest: digest(stored_name(M::Actor::RENAMED, M::NAME), &lasting),
                 id: wire.id,
                 shape: wire.shape,
                 arguments: archive(Form::Message)?.to_vec(),

@@ -27,7 +27,7 @@ use crate::actor::any_actor::{AnyActor, run_message};
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::RemotePort;
-use crate::actor::request::{IncomingMethod, Method, Request};
+use crate::actor::request::{IncomingMethod, Method, Request, stored_name};
 use crate::actor::system::System;
 use crate::actor::turn::{DeliveryKind, LastWrite};
 use crate::header::exit::{ExitReason, log_failure};
@@ -37,8 +37,8 @@ use crate::message::{EncodeError, FrameBuf};
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::{Change, Reminder, SavedMessage, StoredState, StoredTypes, pauses};
 
-/// The largest archive of the arguments of a reminder or of a durable message.
-const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
+/// The largest archive of the arguments of a reminder, a durable message or an effect.
+pub(super) const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
 
 impl<A: Actor> Context<A> {
     /// Saves a message that this actor gets after a delay, even if it has ended or moved by then.
@@ -173,9 +173,10 @@ impl SavedMessage {
         let mut bytes = AlignedVec::new();
         let mut buf = FrameBuf::new(&mut bytes, ARGUMENT_BYTES_MAX);
         form.scope(|| (wire.encode)(message, &mut buf))?;
-        let method = method_of::<M::Actor>(M::NAME).expect("an actor lists all its messages");
+        let name = stored_name(M::Actor::RENAMED, M::NAME);
+        let method = method_of::<M::Actor>(name).expect("an actor lists all its messages");
         Ok(Self {
-            method: M::NAME.to_owned(),
+            method: name.to_owned(),
             arguments: StoredState::with_schema(method.arguments.own(), &bytes),
         })
     }
@@ -195,7 +196,7 @@ impl SavedMessage {
     }
 }
 
-fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
+pub(super) fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
     A::WIRE?.methods.iter().find(|method| method.name == name)
 }
 
@@ -314,7 +315,7 @@ fn log_failed(header: &Header, failed: &Reminder, is_stuck: bool, error: Option<
             header,
             ERROR,
             "a reminder is kept for later: its method is gone or has other arguments; bring the \
-             method back, or give it `#[reminded(from = OldArguments)]`",
+             method back, give a renamed one `#[was = \"old\"]`, or give it `#[reminded(from = OldArguments)]`",
             reminder,
             method,
             error
