@@ -1,7 +1,7 @@
 //! The [deliberate faults](crate::runtime::planted) of this crate.
 
-/// A fault that breaks one rule of `docs/internals/tables.md`, `durable-sends.md`, `backup.md` or
-/// `admission.md`, or one of `docs/concepts/failing-methods.md`.
+/// A fault that breaks one rule of `docs/internals/tables.md`, `durable-sends.md`, `effects.md`,
+/// `backup.md` or `admission.md`, or one of `docs/concepts/failing-methods.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 pub enum ActorMutation {
@@ -55,6 +55,16 @@ pub enum ActorMutation {
     RemindsUnderHold,
     /// A receiver takes an attempt that was sent before the end of its hold (B15).
     TakesAttemptsFromBeforeHold,
+    /// The answer of an effect stays after the first save of its method (F3).
+    KeepsAnswer,
+    /// An effect from before a load counts as one that no attempt has begun (F4).
+    TrustsLoadedEffects,
+    /// Each new courier makes an attempt of its own (F5).
+    RepeatsAtEachStart,
+    /// The numbers of ordered effects follow only the clock (F6).
+    NumbersByClock,
+    /// An answer comes to the state that a key has after `forget` (F7).
+    AnswersForgotten,
     /// A node refuses no call, and lets none wait for its turn (A1, A4).
     AdmitsAll,
 }

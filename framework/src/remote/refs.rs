@@ -33,9 +33,12 @@ use crate::message::codec::{Encodable, Native};
 use crate::message::form::Form;
 use crate::message::schema::Schema;
 use crate::message::{Message, shape};
+use crate::runtime::erased::BoxFuture;
 use crate::runtime::lock::RwLock;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::storage::{CourierPauses, DurableReceiver, MarkHolder, Receivers};
+use crate::storage::{
+    CourierPauses, DurableReceiver, EffectJob, EffectOutcome, MarkHolder, Receivers,
+};
 
 /// The address of an actor without its type: a message that can become an [`ActorRef`].
 #[derive(Clone, Debug, PartialEq, Eq, Archive, Serialize, Deserialize)]
@@ -226,6 +229,11 @@ impl Receivers for System {
 
     fn pauses(&self) -> &CourierPauses {
         self.courier_pauses()
+    }
+
+    fn run_effects(&self, _: EffectJob) -> BoxFuture<'static, EffectOutcome> {
+        let fault = crate::storage::BatchFault::WithoutEffect;
+        Box::pin(async move { Err(fault.because("this node has no function for it")) })
     }
 }
 

@@ -51,10 +51,10 @@ pub use self::inspect::{EntryFacts, SavedEntries, UnsentFacts};
 pub(crate) use self::open_record::OpenRecord;
 pub use self::open_record::REMINDERS_MAX;
 pub(crate) use self::outbox::{
-    BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, Mark,
-    Receivers, UnsentMessage,
+    BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, EffectJob,
+    EffectOutcome, Mark, Receivers, SavedEffect, UnsentMessage, saved_at,
 };
-pub use self::outbox::{DurableAttempt, MarkHolder, MarkQuery, Released};
+pub use self::outbox::{DurableAttempt, EFFECT_RECEIVER, GaveUp, MarkHolder, MarkQuery, Released};
 pub(crate) use self::pauses::backoff;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::{Receipts, ReceivedAttempt};
@@ -65,6 +65,7 @@ pub(crate) use self::record::{
 };
 pub use self::restore_hold::RestoreHold;
 pub use self::stored::StoredState;
+pub(crate) use self::stored::archive_of;
 pub use self::stores::{
     FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,
     SpaceId, StateStore, Storing,

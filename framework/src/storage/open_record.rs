@@ -171,7 +171,8 @@ impl OpenRecord {
                     change.apply(&mut next, now, serving);
                 }
             }
-            if next.extras.reminders.len() > REMINDERS_MAX {
+            let reminders = next.extras.reminders.iter();
+            if reminders.filter(|it| !it.is_answer()).count() > REMINDERS_MAX {
                 return Err(SaveError::Failed(format!(
                     "an actor has at most {REMINDERS_MAX} reminders; keep the list in its state, \
                      and one reminder for the earliest entry"

@@ -150,7 +150,7 @@ impl<'a> StoredData<'a> {
 }
 
 /// Returns the archive of a value, with its refs in their saved form.
-pub(super) fn archive_of<T: Storable>(value: &T) -> Result<AlignedVec, EncodeError> {
+pub(crate) fn archive_of<T: Storable>(value: &T) -> Result<AlignedVec, EncodeError> {
     // Keeps rkyv from padding at a dangling address, which some processors do very slowly.
     let mut archive = AlignedVec::with_capacity(64);
     Form::Saved.scope(|| value.encode_stored(&mut FrameBuf::new(&mut archive, usize::MAX)))?;

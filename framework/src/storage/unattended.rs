@@ -4,15 +4,19 @@ use std::sync::Arc;
 
 use super::entries::EntryChange;
 use super::record::PackedInput;
-use super::{Change, Courier, Mark, MarkQuery, OpenRecord, SaveError, StateStore};
+use super::{Change, Courier, GaveUp, Mark, MarkQuery, OpenRecord, SaveError, StateStore};
 
-/// Delivers the outbox in a store, and completes when it is empty.
+/// Delivers the outbox in a store. Completes when it is empty, or when the answer of an effect is
+/// saved, for which the actor must start.
 pub(crate) async fn empty_outbox(
     courier: Courier,
     store: Arc<dyn StateStore>,
 ) -> Result<(), SaveError> {
     let mut record = load(OpenRecord::new(store, Some(courier))).await?;
-    while let Some(entries) = record.sending() {
+    let reminders = record.contents().extras.reminders.len();
+    while let Some(entries) = record.sending()
+        && record.contents().extras.reminders.len() == reminders
+    {
         entries.outbox.needs_write().await;
         save(&mut record, EntryChange::Deliveries).await?;
     }
@@ -20,7 +24,7 @@ pub(crate) async fn empty_outbox(
 }
 
 /// Drops the messages with these numbers, while no actor or courier uses the store. Returns how
-/// many of them were still waiting.
+/// many of them were still waiting. An effect stays if its actor has no room for the answer.
 ///
 /// # Errors
 /// The store has failed. Some of the messages may be dropped.
@@ -35,11 +39,11 @@ pub async fn drop_unsent(
     let count = entries
         .outbox
         .lock()
-        .drop_all(&numbers.into_iter().collect());
+        .drop_all(&numbers.into_iter().collect(), GaveUp::answer_for_dropped);
     while entries.outbox.lock().write_at().is_some() {
         save(&mut record, EntryChange::Deliveries).await?;
     }
-    Ok(count)
+    Ok(count - entries.outbox.lock().unsaved_answers())
 }
 
 /// Returns the number up to which a receiver has handled the batch of a query; `None` if

@@ -10,6 +10,7 @@ use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::{CallError, Method, Request};
+use crate::actor::system::System;
 use crate::actor::turn::LastSave;
 use crate::header::exit::log_failure;
 use crate::header::{Header, current};
@@ -58,6 +59,12 @@ impl<'c, A: Actor> Saving<'c, A> {
         let mut write = Write::new(changes);
         write.is_of_actor = true;
         Self { cx, write }
+    }
+
+    /// Returns the system of the actor, whose context this borrows.
+    #[doc(hidden)]
+    pub fn system(&self) -> &System {
+        self.cx.system()
     }
 
     pub(super) fn with_reply(mut self) -> Self {
@@ -204,9 +211,10 @@ impl Write {
         };
         let is_staged = save == LastSave::Deferred;
         if let Progress::Collecting(changes) = &mut self.progress {
-            let changes = std::mem::replace(changes, Ok(Vec::new()))?;
+            let mut changes = std::mem::replace(changes, Ok(Vec::new()))?;
             if self.is_of_actor {
                 durable.check_allowed(&changes)?;
+                changes.extend(durable.reminders().takes_answer().then_some(Change::Done));
             }
             if !durable.receipts().is_open() && !is_in_doubt && durable.record().has_all(&changes) {
                 return Poll::Ready(Ok(()));

@@ -94,6 +94,7 @@ impl<A: Actor> Saving<'_, A> {
                 mark: Mark::default(),
                 to: to.name,
                 message: message.traced(),
+                effect: None,
             })
         });
         let refused =

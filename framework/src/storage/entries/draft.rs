@@ -20,7 +20,7 @@ pub(crate) const SMALL_BYTES_MAX: usize = 4 << 10;
 pub(crate) enum EntryChange {
     Put(EncodedEntry),
     Remove(Bytes),
-    /// Adds a message, which has no number yet, to the outbox.
+    /// Adds a message or an effect, which has no number yet, to the outbox.
     Send(UnsentMessage),
     /// Raises the mark of a sender. The first mark of a life is counted.
     Mark {
@@ -95,7 +95,7 @@ impl<'a> Draft<'a> {
         if moves_receipts {
             self.move_receipts();
         }
-        self.take_deliveries();
+        self.take_deliveries(serving);
         self.settle_spaces();
         Ok(self.adds_value)
     }
@@ -139,14 +139,16 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds the progress of the courier, and ends the life of an empty outbox (D6).
-    fn take_deliveries(&mut self) {
+    fn take_deliveries(&mut self, serving: Option<u64>) {
         if let Some(space) = self.next.extras.spaces.outbox() {
             let mut outbox = self.entries.outbox.lock();
+            outbox.save_answers(|it, answer| self.next.take_answer(it, answer, self.now, serving));
             for (key, value) in outbox.take_unsaved(self.next.number) {
                 self.set(space, key, value);
             }
             if outbox.is_empty() {
                 self.next.extras.spaces.remove(Some(space));
+                self.next.end_effects(self.now);
             }
         }
     }
@@ -190,6 +192,7 @@ impl<'a> Draft<'a> {
             };
         }
         let space = space.id;
+        self.next.extras.effects.add(&mut unsent, self.now);
         self.add(space, unsent.entry());
         self.entries
             .outbox

@@ -2,7 +2,7 @@
 
 use super::spaces::{Space, SpaceKind};
 use super::tail::Tail;
-use crate::storage::record::VERSION_WITH_SPACES;
+use crate::storage::record::{KeyReceipts, VERSION_WITH_SPACES};
 use crate::storage::{Contents, RowSpace, SpaceId, StoredState};
 
 #[doc(hidden)]
@@ -89,9 +89,9 @@ impl StoredState {
 
     fn only_spaces(self, stays: fn(SpaceKind) -> bool) -> Option<Self> {
         self.reduced(|contents| {
-            let mut spaces = std::mem::take(contents).extras.spaces;
-            spaces.0.retain(|it| stays(it.kind));
-            contents.extras.spaces = spaces;
+            contents.forget();
+            contents.extras.receipts = KeyReceipts::default();
+            contents.extras.spaces.0.retain(|it| stays(it.kind));
         })
     }
 

@@ -10,22 +10,25 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::first_attempts::AttemptStage;
-use super::queue::{CATCH_UP_TIME, Outbox, SendBatch};
-use super::receivers::Receivers;
+use super::lane::SendBatch;
+use super::queue::{CATCH_UP_TIME, Outbox};
+use super::receivers::{EffectJob, EffectOutcome, Receivers};
 use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage, saved_at};
 use crate::header::panics;
 use crate::lease::Lease;
 use crate::mutations::ActorMutation;
+use crate::runtime::erased::erased;
 use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
 use crate::storage::entries::{SpaceKind, Spaces};
 use crate::storage::pauses::random_share;
 use crate::storage::{
-    ActorEntries, BatchFault, BatchResult, DurableAttempt, MarkQuery, Released, RestoreHold,
-    SaveError, StateStore, millis_of,
+    ActorEntries, BatchFailure, BatchFault, BatchResult, DurableAttempt, MarkQuery, Released,
+    RestoreHold, SaveError, StateStore, StoredState, millis_of,
 };
 
-/// The most batches of one sender that are under way, each for another receiver.
+/// The most batches of one sender that are under way, each for another receiver. Effects do not
+/// count, because they may wait long for their turn. The room of the outbox bounds them.
 const BATCHES_MAX: usize = 1_024;
 
 /// The outbox of an actor, with the means to wait for it.
@@ -144,6 +147,21 @@ impl SharedOutbox {
         self.has_asked_for_write.swap(false, Ordering::Relaxed)
     }
 
+    /// An attempt that an earlier courier has begun may have had more effects than this batch.
+    fn result_of(
+        &self,
+        batch: &SendBatch,
+        outcome: EffectOutcome,
+    ) -> (BatchResult, Option<StoredState>) {
+        match outcome {
+            Ok((last, answer)) => (
+                (self.lock().count_up_to(&batch.to, last), None),
+                Some(answer),
+            ),
+            Err(failure) => ((0, Some(failure)), None),
+        }
+    }
+
     pub(crate) fn lock(&self) -> MutexGuard<'_, Outbox> {
         self.outbox.lock()
     }
@@ -187,7 +205,8 @@ impl Courier {
 
     /// Sends messages until the future is dropped.
     pub(crate) async fn run(&self, shared: &SharedOutbox, store: &dyn StateStore) {
-        let (mut under_way, origin) = (JoinSet::new(), shared.origin);
+        let (mut under_way, mut effects) = (JoinSet::new(), JoinSet::new());
+        let origin = shared.origin;
         let mut had_problem = false;
         let mut report = |problem: Option<&str>| {
             let is_reported = store.note_undelivered(problem);
@@ -212,11 +231,19 @@ impl Courier {
                     break;
                 };
                 let (courier, now) = (self.clone(), millis_of(store.clock().now().await));
-                self.receivers.pauses().first_attempts.note(&batch, begun);
-                let hold = hold.cloned();
-                under_way.spawn(async move {
-                    (courier.send_until_held(&batch, now, hold).await, batch)
-                });
+                let (hold, first_attempts) =
+                    (hold.cloned(), &self.receivers.pauses().first_attempts);
+                if batch.has_effects() {
+                    // The attempt outlives this courier, so the next one should join it at once.
+                    first_attempts.note(&batch, AttemptStage::Unattended);
+                    effects.spawn(erased(courier.run_effects(batch, now, hold)));
+                } else {
+                    first_attempts.note(&batch, begun);
+                    under_way.spawn(async move {
+                        let sent = until_held(hold, courier.send(&batch, now)).await;
+                        (sent.unwrap_or_else(|failure| (0, Some(failure))), batch)
+                    });
+                }
             }
             let next = shared
                 .lock()
@@ -226,16 +253,20 @@ impl Courier {
                 &self.receivers.pauses().retries,
                 shared.lock().paused_life(),
             );
+            let mut finish = |batch: &SendBatch, result| {
+                (self.receivers.pauses().first_attempts).note(batch, AttemptStage::Made);
+                let mut outbox = shared.lock();
+                outbox.handle_result(origin.elapsed(), batch, result, random_share());
+                shared.progress.notify_waiters();
+                if outbox.problem().is_some() || !outbox.has_suspects() {
+                    report(outbox.problem());
+                }
+            };
             tokio::select! {
                 biased;
-                Some(Ok((result, batch))) = under_way.join_next() => {
-                    self.receivers.pauses().first_attempts.note(&batch, AttemptStage::Made);
-                    let mut outbox = shared.lock();
-                    outbox.handle_result(origin.elapsed(), &batch, result, random_share());
-                    shared.progress.notify_waiters();
-                    if outbox.problem().is_some() || !outbox.has_suspects() {
-                        report(outbox.problem());
-                    }
+                Some(Ok((result, batch))) = under_way.join_next() => finish(&batch, (result, None)),
+                Some(Ok((outcome, batch))) = effects.join_next() => {
+                    finish(&batch, shared.result_of(&batch, outcome));
                 }
                 () = shared.confirmed.notified() => {}
                 Some(()) = when_some(closed.map(RestoreHold::sending_resumed)) => {}
@@ -247,20 +278,20 @@ impl Courier {
         }
     }
 
-    /// Gives a batch up when a restore begins, because its search could end much later (B13).
-    async fn send_until_held(
-        &self,
-        batch: &SendBatch,
+    async fn run_effects(
+        self,
+        batch: SendBatch,
         now: u64,
         hold: Option<RestoreHold>,
-    ) -> BatchResult {
-        tokio::select! {
-            biased;
-            Some(()) = when_some(hold.as_ref().map(RestoreHold::sending_stopped)) => {
-                (0, Some(BatchFault::Transient.because("a restore has held it back")))
-            }
-            result = self.send(batch, now) => result,
-        }
+    ) -> (EffectOutcome, Arc<SendBatch>) {
+        let batch = Arc::new(batch);
+        let job = EffectJob {
+            batch: Arc::clone(&batch),
+            lease: self.lease,
+            now,
+        };
+        let outcome = until_held(hold, async { self.receivers.run_effects(job).await }).await;
+        (outcome.flatten(), batch)
     }
 
     /// Sends one batch. `now` was read before the lease is checked (D7).
@@ -330,8 +361,22 @@ impl Courier {
     fn log(problem: &str) {
         static LIMITER: LogLimiter = LogLimiter::new();
         if let Some(last_10s) = LIMITER.count() {
-            tracing::warn!(target: "quorate::dead_letter", last_10s, problem, "a durable message is kept for later; check its receiver");
+            tracing::warn!(target: "quorate::dead_letter", last_10s, problem, "a durable message or an effect is kept for later; check its receiver or its function");
         }
+    }
+}
+
+/// Gives a batch up when a restore begins, because its search could end much later (B13).
+async fn until_held<T>(
+    hold: Option<RestoreHold>,
+    sending: impl Future<Output = T>,
+) -> Result<T, BatchFailure> {
+    tokio::select! {
+        biased;
+        Some(()) = when_some(hold.as_ref().map(RestoreHold::sending_stopped)) => {
+            Err(BatchFault::Transient.because("a restore has held it back"))
+        }
+        result = sending => Ok(result),
     }
 }
 

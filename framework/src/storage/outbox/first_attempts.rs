@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use tokio::time::Instant;
 
-use super::queue::SendBatch;
+use super::lane::SendBatch;
 use super::unsent::UnsentMessage;
 use crate::header::ref_name::RefName;
 use crate::runtime::lock::Mutex;

@@ -1,8 +1,12 @@
-//! Messages that are saved with their sender, and change their receiver once.
+//! Messages that are saved with their sender, and change their receiver once. Effects are messages
+//! for a function.
 //!
 //! ```text
 //! unsent           a saved message and its number; their entries                      (pure)
 //! queue            decides which messages are sent, and when they leave the record    (pure)
+//! lane             the messages for one receiver, their batches and their pauses      (pure)
+//! answers          the effects that have ended, until their answers are saved         (pure)
+//! gave_up          the answer of an effect that has ended without success
 //! room             decides whether an outbox takes a further message                  (pure)
 //! courier          the task that sends them
 //! attempt          a message on its way
@@ -11,11 +15,15 @@
 //! retries          lets an operator end the pauses
 //! ```
 //! The rules D1 to D10 are in `docs/internals/durable-sends.md`. The receiver decides in
-//! [`receipts`](super::receipts), and `actor/durable/once/` carries the attempts.
+//! [`receipts`](super::receipts), and `actor/durable/once/` carries the attempts. The rules F1 to
+//! F8 are in `docs/internals/effects.md`, and `actor/durable/effects/` runs the functions.
 
+mod answers;
 mod attempt;
 mod courier;
 mod first_attempts;
+mod gave_up;
+mod lane;
 mod queue;
 mod receivers;
 mod retries;
@@ -26,9 +34,13 @@ pub use self::attempt::DurableAttempt;
 pub(crate) use self::courier::Courier;
 pub(super) use self::courier::SharedOutbox;
 pub(crate) use self::first_attempts::FirstAttempts;
-pub(crate) use self::queue::{BatchFailure, BatchFault, BatchResult};
-pub(crate) use self::receivers::{CourierPauses, DurableReceiver, Receivers};
+pub use self::gave_up::GaveUp;
+pub(crate) use self::lane::{BatchFailure, BatchFault, BatchResult, SendBatch};
+pub(crate) use self::receivers::{
+    CourierPauses, DurableReceiver, EffectJob, EffectOutcome, Receivers,
+};
 pub use self::receivers::{MarkHolder, MarkQuery, Released};
 pub(crate) use self::retries::Retries;
-pub(super) use self::unsent::{ATTEMPT_LASTS, RELEASED_MARK_LASTS, next_number, saved_at};
-pub(crate) use self::unsent::{Mark, UnsentMessage};
+pub use self::unsent::EFFECT_RECEIVER;
+pub(super) use self::unsent::{ATTEMPT_LASTS, RELEASED_MARK_LASTS, next_number};
+pub(crate) use self::unsent::{Mark, SavedEffect, UnsentMessage, saved_at};

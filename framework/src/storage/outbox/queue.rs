@@ -7,6 +7,8 @@
 //!                                                   +-------------> removed <-- released -+
 //! ```
 //! The messages for one receiver form a lane. A lane has one batch under way at a time.
+//!
+//! An effect leaves no mark. It is removed when it has ended, in the write that saves its answer.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -14,41 +16,24 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::answers::Answers;
+use super::lane::{BatchFailure, BatchResult, Lane, PAUSE_MAX, SendBatch};
 use super::room::OutboxRoom;
 use super::unsent::UnsentMessage;
 use crate::header::ref_name::RefName;
 use crate::mutations::ActorMutation;
-use crate::storage::SaveError;
+use crate::storage::{SaveError, StoredState};
 
 /// The beginning of the error of a send that finds no room.
 const FULL: &str = "the actor has too many unsent messages";
-/// The messages in the first batch of a lane, and the bounds of later ones.
-const FIRST_BATCH: usize = 8;
-const BATCH_MAX: usize = 512;
-const BATCH_BYTES_MAX: usize = 1 << 20;
-/// A batch that takes longer is followed by a smaller one, so that the receiver serves others too.
-const BATCH_TIME: Duration = Duration::from_millis(500);
 /// The time for which progress waits for a save of the actor, before it gets a write of its own.
 const WRITE_DELAY: Duration = Duration::from_millis(500);
 /// The age from which a loaded message is behind, and the time for which it delays an end.
 pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(1);
 /// The most changes that one save takes along.
 const CHANGES_MAX: usize = 4_096;
-/// The bounds of the pause after a failed batch.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
-const PAUSE_MAX: Duration = Duration::from_mins(1);
-/// The shortest pause after a refusal. With less, a panicking method would near the restart limit.
-const REFUSAL_PAUSE_MIN: Duration = Duration::from_secs(3);
-/// The shortest pause after the second loss of the receiver's node. It is four times as long after
-/// each further loss. The first loss is most likely an ordinary fail-over.
-const NODE_LOSS_PAUSE_MIN: Duration = Duration::from_secs(10);
 /// The time without progress from which a lane is a problem. It outlasts a fail-over.
 const PROBLEM_AFTER: Duration = Duration::from_secs(20);
-/// The time after which a release is given up, by so many refusals in a row, so far apart. One
-/// refusal proves nothing, because the time may have passed in an outage.
-const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
-const LAST_REFUSALS: u8 = 3;
-const LAST_PAUSE: Duration = Duration::from_secs(15);
 
 /// The messages of one sender.
 #[derive(Default)]
@@ -69,67 +54,13 @@ pub(crate) struct Outbox {
     /// Whether the record had a message that the incarnation before has failed to deliver.
     pub(crate) was_behind: bool,
     batches_under_way: usize,
+    answers: Answers,
     room: OutboxRoom,
 }
 
 enum OutboxEntry {
     Message(Arc<UnsentMessage>),
     Flag(Arc<UnsentMessage>),
-}
-
-#[derive(Default)]
-struct Lane {
-    waiting: VecDeque<Arc<UnsentMessage>>,
-    /// The last confirmed message.
-    last: Option<Arc<UnsentMessage>>,
-    is_releasable: bool,
-    /// The refusals in a row of a release whose time is over.
-    last_refusals: u8,
-    /// The batches since the last progress during which the receiver's node was lost.
-    node_losses: u32,
-    /// Whether the lane is in `due`, or has a batch under way.
-    is_scheduled: bool,
-    /// The size of the next batch, once a batch has ended.
-    batch: Option<usize>,
-    /// The time of the last progress, or of the load.
-    progress_at: Duration,
-    /// The time without progress before the load.
-    stalled_before: Duration,
-}
-
-/// Messages for one receiver that are sent together, or one release.
-pub(super) struct SendBatch {
-    pub(super) to: RefName,
-    pub(super) messages: Vec<Arc<UnsentMessage>>,
-    pub(super) is_release: bool,
-    began: Duration,
-}
-
-/// The number of messages that the receiver has confirmed, and the fate of the next one.
-pub(crate) type BatchResult = (usize, Option<BatchFailure>);
-
-pub(crate) struct BatchFailure {
-    pub(crate) why: String,
-    pub(crate) fault: BatchFault,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BatchFault {
-    /// The cause is the receiver or the message.
-    Refusal,
-    /// The receiver's node was lost during the batch, perhaps because of the message.
-    NodeDown,
-    /// The receiver is busy or out of reach.
-    Transient,
-}
-
-impl BatchFault {
-    pub(crate) fn because(self, why: impl Into<String>) -> BatchFailure {
-        BatchFailure {
-            why: why.into(),
-            fault: self,
-        }
-    }
 }
 
 impl Outbox {
@@ -178,6 +109,9 @@ impl Outbox {
         if is_confirmed {
             (lane.last, lane.is_releasable) = (Some(unsent), true);
         } else {
+            if !ActorMutation::TrustsLoadedEffects.is_planted() {
+                lane.doubted_up_to = unsent.mark.number;
+            }
             lane.waiting.push_back(unsent);
             self.suspects
                 .extend((age >= PROBLEM_AFTER).then(|| to.clone()));
@@ -225,34 +159,17 @@ impl Outbox {
     pub(super) fn poll_batch(&mut self, now: Duration) -> Option<SendBatch> {
         self.next_deadline().filter(|at| *at <= now)?;
         let (_, to) = self.due.pop_first()?;
-        let (lane, mut bytes) = (self.lanes.get(&to)?, 0);
+        let batch = self.lanes.get(&to)?.next_batch(now, to);
         self.batches_under_way += 1;
-        let is_release = lane.waiting.is_empty();
-        let waiting = lane
-            .waiting
-            .iter()
-            .take(lane.batch.unwrap_or(FIRST_BATCH))
-            .take_while(|it| {
-                bytes += it.size();
-                bytes <= BATCH_BYTES_MAX
-            });
-        let messages = waiting
-            .chain(lane.last.iter().filter(|_| is_release))
-            .cloned()
-            .collect();
-        Some(SendBatch {
-            to,
-            messages,
-            is_release,
-            began: now,
-        })
+        Some(batch)
     }
 
+    /// Handles the end of a batch. `answer` is that of its effects, if some have ended.
     pub(super) fn handle_result(
         &mut self,
         now: Duration,
         batch: &SendBatch,
-        (mut confirmed, failure): BatchResult,
+        ((mut confirmed, failure), answer): (BatchResult, Option<StoredState>),
         jitter: f64,
     ) {
         self.batches_under_way -= 1;
@@ -265,33 +182,13 @@ impl Outbox {
             confirmed = batch.messages.len();
         }
         if confirmed > 0 {
-            lane.note_progress(now);
             self.problems.remove(to);
         }
-        let stalled = lane.stalled_before + now.saturating_sub(lane.progress_at);
-        let fault = failure.as_ref().map(|it| it.fault);
-        let is_refused = fault == Some(BatchFault::Refusal);
-        let pause_min = match fault {
-            Some(BatchFault::Refusal) => REFUSAL_PAUSE_MIN,
-            Some(BatchFault::NodeDown) if !batch.is_release => lane.note_node_loss(),
-            _ => PAUSE_MIN,
-        };
-        let is_quick = failure.is_none() && now.saturating_sub(batch.began) <= BATCH_TIME;
-        let size = if is_quick {
-            FIRST_BATCH.max(2 * confirmed)
-        } else {
-            confirmed / 2
-        };
-        (lane.batch, lane.is_scheduled) = (Some(size.clamp(1, BATCH_MAX)), false);
-        let is_overdue = batch.is_release && is_refused && stalled >= RELEASE_TIMEOUT;
-        lane.last_refusals = if is_overdue {
-            lane.last_refusals + 1
-        } else {
-            0
-        };
+        let pause = lane.note_result(now, batch, confirmed, failure.as_ref().map(|it| it.fault));
+        let is_problem = !batch.is_release && lane.stalled(now) >= PROBLEM_AFTER;
         if !batch.is_release {
-            (0..confirmed).for_each(|_| self.note_delivered(now, to));
-        } else if confirmed > 0 || lane.last_refusals == LAST_REFUSALS {
+            (0..confirmed).for_each(|_| self.note_delivered(now, to, answer.as_ref()));
+        } else if confirmed > 0 || lane.gives_release_up() {
             lane.is_releasable = false;
             if let Some(released) = lane.last.take() {
                 self.remove(now, &released);
@@ -300,27 +197,31 @@ impl Outbox {
         let Some(BatchFailure { why, .. }) = failure else {
             return self.schedule(now, to);
         };
-        if let Some(stuck) = batch
-            .messages
-            .first()
-            .filter(|_| !batch.is_release && stalled >= PROBLEM_AFTER)
-        {
-            self.problems
-                .insert(to.clone(), format!("{stuck} does not arrive: {why}"));
+        if let Some(stuck) = batch.messages.first().filter(|_| is_problem) {
+            self.problems.insert(to.clone(), stuck.problem(&why));
         }
-        let pause_max = if is_overdue { LAST_PAUSE } else { PAUSE_MAX };
-        let pause = (stalled / 2).max(pause_min).min(pause_max);
         self.schedule(now + pause.mul_f64(1.0 - jitter / 3.0), to);
     }
 
+    /// Returns the number of waiting messages for a receiver, up to the one with this number.
+    pub(super) fn count_up_to(&self, to: &RefName, number: u64) -> usize {
+        let count = |it: &Lane| it.waiting.partition_point(|it| it.mark.number <= number);
+        self.lanes.get(to).map_or(0, count)
+    }
+
     /// Drops the waiting messages with these numbers, and returns their count. No courier may run.
-    pub(crate) fn drop_all(&mut self, numbers: &BTreeSet<u64>) -> usize {
+    /// `answer` returns the answer of a dropped effect.
+    pub(crate) fn drop_all(
+        &mut self,
+        numbers: &BTreeSet<u64>,
+        answer: fn(&UnsentMessage) -> Option<StoredState>,
+    ) -> usize {
         let mut count = 0;
         for to in self.lanes.keys().cloned().collect::<Vec<_>>() {
             let is_dropped = |it: &Arc<UnsentMessage>| numbers.contains(&it.mark.number);
             // The first ones count as delivered, because they may have left a mark to release.
-            while self.lanes[&to].waiting.front().is_some_and(is_dropped) {
-                self.note_delivered(Duration::ZERO, &to);
+            while let Some(first) = self.lanes[&to].waiting.front().filter(|it| is_dropped(it)) {
+                self.note_delivered(Duration::ZERO, &to, answer(first).as_ref());
                 count += 1;
             }
             let waiting = &mut self.lanes.entry(to).or_default().waiting;
@@ -328,7 +229,7 @@ impl Outbox {
             *waiting = kept;
             count += later.len();
             for unsent in later {
-                self.remove(Duration::ZERO, &unsent);
+                self.end(Duration::ZERO, answer(&unsent).as_ref(), unsent);
             }
         }
         count
@@ -352,8 +253,7 @@ impl Outbox {
         let lane = self.lanes.get(to).filter(|_| self.suspects.contains(to));
         if let Some(stuck) = lane.and_then(|it| it.waiting.front()) {
             let why = "its sender has failed or ended during the last attempt; see the log";
-            self.problems
-                .insert(to.clone(), format!("{stuck} does not arrive: {why}"));
+            self.problems.insert(to.clone(), stuck.problem(why));
         }
     }
 
@@ -369,12 +269,34 @@ impl Outbox {
 
     /// Returns the time at which the progress needs a write of its own.
     pub(crate) fn write_at(&self) -> Option<Duration> {
+        if self.answers.need_write() {
+            return Some(Duration::ZERO);
+        }
         let delay = if self.is_unattended {
             Duration::ZERO
         } else {
             WRITE_DELAY
         };
         (!self.unsaved.is_empty()).then_some(self.unsaved_since + delay)
+    }
+
+    /// Offers the answers of ended effects to a save, oldest first, until `save` refuses one. The
+    /// same save must [take the removals](Self::take_unsaved) of their effects (F3).
+    pub(crate) fn save_answers(
+        &mut self,
+        mut save: impl FnMut(&UnsentMessage, &StoredState) -> bool,
+    ) {
+        // An answer whose removal does not fit into this save could be saved a second time.
+        while self.unsaved.len() < CHANGES_MAX
+            && let Some(answered) = self.answers.pop_if(&mut save)
+        {
+            self.remove(Duration::ZERO, &answered);
+        }
+    }
+
+    /// Returns the number of ended effects whose answers are not saved.
+    pub(crate) fn unsaved_answers(&self) -> usize {
+        self.answers.len()
     }
 
     /// Returns the changes for the save with this number. They go in the order of their keys, so a
@@ -395,13 +317,16 @@ impl Outbox {
         changes
     }
 
-    fn note_delivered(&mut self, now: Duration, to: &RefName) {
+    fn note_delivered(&mut self, now: Duration, to: &RefName, answer: Option<&StoredState>) {
         let Some(lane) = self.lanes.get_mut(to) else {
             return;
         };
         let Some(delivered) = lane.waiting.pop_front() else {
             return;
         };
+        if delivered.effect.is_some() {
+            return self.end(now, answer, delivered);
+        }
         lane.is_releasable = ActorMutation::ReleasesEarly.is_planted();
         if let Some(earlier) = lane.last.replace(Arc::clone(&delivered)) {
             self.remove(now, &earlier);
@@ -409,10 +334,18 @@ impl Outbox {
         self.note_unsaved(now, delivered.flag_key(), Some(delivered));
     }
 
+    /// Removes a message that needs no release, unless it has an answer to save first.
+    fn end(&mut self, now: Duration, answer: Option<&StoredState>, unsent: Arc<UnsentMessage>) {
+        match answer.filter(|_| unsent.answer_method().is_some()) {
+            Some(answer) => self.answers.push(unsent, answer.clone()),
+            None => self.remove(now, &unsent),
+        }
+    }
+
     fn remove(&mut self, now: Duration, unsent: &UnsentMessage) {
         self.room.remove(unsent);
         self.note_unsaved(now, unsent.key(), None);
-        if self.unsaved.remove(&unsent.flag_key()).is_none() {
+        if unsent.effect.is_none() && self.unsaved.remove(&unsent.flag_key()).is_none() {
             self.note_unsaved(now, unsent.flag_key(), None);
         }
     }
@@ -443,26 +376,10 @@ impl Outbox {
     }
 }
 
-impl Lane {
-    fn note_progress(&mut self, now: Duration) {
-        (self.progress_at, self.stalled_before) = (now, Duration::ZERO);
-        self.node_losses = 0;
-    }
-
-    /// Counts a loss of the receiver's node, and returns the shortest pause after it.
-    fn note_node_loss(&mut self) -> Duration {
-        self.node_losses += 1;
-        let further = self.node_losses.checked_sub(2);
-        further.map_or(PAUSE_MIN, |it| {
-            NODE_LOSS_PAUSE_MIN * 4u32.saturating_pow(it)
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::{Mark, SavedMessage, StoredState};
+    use crate::storage::{BatchFault, Mark, SavedMessage};
 
     #[test]
     fn only_repeated_losses_of_a_node_without_progress_lengthen_the_pause() {
@@ -478,13 +395,14 @@ mod tests {
                         bytes: Vec::new(),
                     },
                 },
+                effect: None,
             };
             outbox.load(unsent, false, now, |_, _| now);
         }
         let pauses = [0, 0, 0, 0, 1].map(|confirmed| {
             let batch = outbox.poll_batch(now).unwrap();
             let result = (confirmed, Some(BatchFault::NodeDown.because("down")));
-            outbox.handle_result(now, &batch, result, 0.0);
+            outbox.handle_result(now, &batch, (result, None), 0.0);
             now = outbox.next_deadline().unwrap();
             now.saturating_sub(batch.began).as_secs()
         });

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::{FirstAttempts, Retries};
+use super::{FirstAttempts, Retries, SendBatch};
 use crate::header::ref_name::RefName;
 use crate::lease::Lease;
 use crate::runtime::erased::BoxFuture;
-use crate::storage::{BatchResult, DurableAttempt};
+use crate::storage::{BatchFailure, BatchResult, DurableAttempt, StoredState};
 
 /// The surroundings of all couriers of one system.
 pub(crate) trait Receivers: Send + Sync {
@@ -16,7 +16,21 @@ pub(crate) trait Receivers: Send + Sync {
     fn holder(&self, name: &RefName) -> Option<Arc<dyn MarkHolder>>;
 
     fn pauses(&self) -> &CourierPauses;
+
+    /// Makes an attempt of the first effects in a batch, or waits for one that has begun (F5).
+    fn run_effects(&self, job: EffectJob) -> BoxFuture<'static, EffectOutcome>;
 }
+
+/// The oldest effects of one lane.
+pub(crate) struct EffectJob {
+    pub(crate) batch: Arc<SendBatch>,
+    pub(crate) lease: Option<Lease>,
+    /// The time by the clock of the store, in milliseconds since 1970.
+    pub(crate) now: u64,
+}
+
+/// The number of the last effect that has ended, with the answer of all; or else the failure.
+pub(crate) type EffectOutcome = Result<(u64, StoredState), BatchFailure>;
 
 /// The knowledge about pauses that outlives each courier of a system.
 #[derive(Default)]

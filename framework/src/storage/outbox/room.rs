@@ -35,7 +35,7 @@ impl OutboxRoom {
     pub(super) fn takes(&self, unsent: &UnsentMessage, drains: bool) -> bool {
         let fits = |used: Amount, max: Amount| used.0 < max.0 && used.1 + unsent.size() <= max.1;
         let in_lane = |method: Option<&String>| {
-            let all = self.lanes.get(&unsent.to).into_iter().flatten();
+            let all = self.lanes.get(&receiver(unsent)).into_iter().flatten();
             all.filter(|(name, _)| method.is_none_or(|it| it == name))
                 .fold(Amount::default(), |sum, (_, it)| {
                     Amount(sum.0 + it.0, sum.1 + it.1)
@@ -59,14 +59,22 @@ impl OutboxRoom {
     fn change(&mut self, unsent: &UnsentMessage, change: impl Fn(Amount) -> Amount) {
         self.total = change(self.total);
         let method = &unsent.message.method;
-        let lane = self.lanes.entry(unsent.to.clone()).or_default();
+        let lane = self.lanes.entry(receiver(unsent)).or_default();
         match lane.iter_mut().find(|(name, _)| name == method) {
             Some((_, amount)) => *amount = change(*amount),
             None => lane.push((method.clone(), change(Amount::default()))),
         }
         lane.retain(|(_, amount)| amount.0 > 0);
         if lane.is_empty() {
-            self.lanes.remove(&unsent.to);
+            self.lanes.remove(&receiver(unsent));
         }
+    }
+}
+
+/// The effects of one kind count as one receiver, or a stuck kind would use up the reserves.
+fn receiver(unsent: &UnsentMessage) -> RefName {
+    match unsent.effect {
+        Some(_) => RefName::new(unsent.to.parts().0, ""),
+        None => unsent.to.clone(),
     }
 }

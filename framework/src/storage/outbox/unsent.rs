@@ -3,10 +3,14 @@
 //! ```text
 //! key               value
 //! number:u64        name:bytes key:bytes method:bytes shape:u64 arguments:bytes    a message
+//! number:u64        the same, and then key:bytes sequence:u64 then:bytes           an effect
 //! number:u64 1      nothing                                       its receiver has confirmed it
 //! 2 life:u128       number:u64                                    a mark, at the receiver
 //! ```
 //! These bytes are stored for ever. Numbers in keys are big-endian.
+//!
+//! The name of an effect's receiver is `effect:KIND`, and its method is the kind. A release without
+//! effects knows no such receiver, so it keeps the entry.
 
 use std::fmt;
 
@@ -21,6 +25,8 @@ use crate::storage::record::{PackedInput, owned, put_bytes, put_state};
 pub(crate) const ATTEMPT_LASTS: u64 = 10 * 60_000;
 /// The time for which a mark stays after its release, for attempts that are still under way (D6).
 pub(crate) const RELEASED_MARK_LASTS: u64 = 60 * 60_000;
+/// The beginning of the receiver of each effect. The names of actors have a `/` instead.
+pub const EFFECT_RECEIVER: &str = "effect:";
 /// The numbers that belong to one millisecond (D1).
 const NUMBERS_PER_MILLI: u64 = 1 << 16;
 
@@ -36,6 +42,17 @@ pub(crate) struct UnsentMessage {
     pub(crate) mark: Mark,
     pub(crate) to: RefName,
     pub(crate) message: SavedMessage,
+    pub(crate) effect: Option<SavedEffect>,
+}
+
+/// The parts that an effect has beyond a message.
+pub(crate) struct SavedEffect {
+    /// The idempotency key of all attempts.
+    pub(crate) key: String,
+    /// Rises with each ordered effect of the actor, also from one life to the next (F6).
+    pub(crate) sequence: u64,
+    /// The method that gets the answer; empty if there is none.
+    pub(crate) then: String,
 }
 
 /// Returns the number of a message that is saved at `now` (D1).
@@ -61,9 +78,39 @@ impl Mark {
 }
 
 impl UnsentMessage {
+    /// Creates an effect without numbers. The ordered effects of a kind share one lane, and others
+    /// share theirs only with those of the same key.
+    pub(crate) fn of_effect(message: SavedMessage, effect: SavedEffect, is_ordered: bool) -> Self {
+        let lane = if is_ordered { "" } else { &effect.key };
+        Self {
+            mark: Mark::default(),
+            to: RefName::new(&format!("{EFFECT_RECEIVER}{}", message.method), lane),
+            message,
+            effect: Some(effect),
+        }
+    }
+
+    pub(crate) fn is_ordered_effect(&self) -> bool {
+        self.effect.is_some() && self.to.parts().1.is_empty()
+    }
+
+    /// Returns the method that gets the answer, if this is an effect that has one.
+    pub(crate) fn answer_method(&self) -> Option<&str> {
+        Some(&*self.effect.as_ref()?.then).filter(|it| !it.is_empty())
+    }
+
     pub(crate) fn size(&self) -> usize {
         let ((name, key), message) = (self.to.parts(), &self.message);
-        name.len() + key.len() + message.method.len() + message.arguments.bytes.len()
+        let effect = (self.effect.as_ref()).map_or(0, |it| it.key.len() + it.then.len());
+        name.len() + key.len() + message.method.len() + message.arguments.bytes.len() + effect
+    }
+
+    /// Says why this message stays in its outbox.
+    pub(super) fn problem(&self, why: &str) -> String {
+        match self.effect {
+            Some(_) => format!("{self} keeps failing: {why}"),
+            None => format!("{self} does not arrive: {why}"),
+        }
     }
 
     pub(super) fn key(&self) -> Bytes {
@@ -80,6 +127,11 @@ impl UnsentMessage {
             put_bytes(&mut value, text.as_bytes());
         }
         put_state(&mut value, &self.message.arguments);
+        if let Some(effect) = &self.effect {
+            put_bytes(&mut value, effect.key.as_bytes());
+            value.extend(effect.sequence.to_le_bytes());
+            put_bytes(&mut value, effect.then.as_bytes());
+        }
         (self.key(), value.into())
     }
 
@@ -94,14 +146,20 @@ impl UnsentMessage {
                     method: input.text()?,
                     arguments: owned(input.state()?),
                 };
-                all.push((
-                    Self {
-                        mark: Mark { life, number },
-                        to,
-                        message,
-                    },
-                    false,
-                ));
+                let mut unsent = Self {
+                    mark: Mark { life, number },
+                    to,
+                    message,
+                    effect: None,
+                };
+                if !input.0.is_empty() {
+                    unsent.effect = Some(SavedEffect {
+                        key: input.text()?,
+                        sequence: input.number()?,
+                        then: input.text()?,
+                    });
+                }
+                all.push((unsent, false));
             } else if let Some((last, is_confirmed)) = all.last_mut() {
                 *is_confirmed |= last.flag_key() == key;
             }
@@ -113,6 +171,12 @@ impl UnsentMessage {
 impl fmt::Display for UnsentMessage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (number, method) = (self.mark.number, &self.message.method);
+        if let Some(SavedEffect { key, .. }) = &self.effect {
+            return write!(
+                f,
+                "the effect {number} of the kind `{method}` with the key {key:?}"
+            );
+        }
         write!(f, "the message {number} for the method `{method}` of ")?;
         match self.to.parts() {
             (name, "") => f.write_str(name),

@@ -6,6 +6,7 @@
 //! change       the parts of a write, and their effect
 //! period       the times of a reminder that comes again and again
 //! risk         whether the attempt of a reminder may take its process down
+//! answers      the answers of effects, and the numbers that a record keeps for its effects
 //! facts        the reminders of a record, for operators
 //! saved_trace  the trace of a reminder or a durable message
 //! key_receipts the idempotency keys and replies of calls that may be repeated
@@ -13,6 +14,7 @@
 //! state_end    the end of a state that its receipts outlive
 //! ```
 
+mod answers;
 mod change;
 mod encoding;
 mod facts;
@@ -28,7 +30,7 @@ pub(crate) use self::change::{Change, DueTime};
 pub(crate) use self::encoding::{PackedInput, owned, put_bytes, put_state};
 pub use self::facts::ReminderFacts;
 pub(crate) use self::key_receipts::{
-    IDEMPOTENCY_KEY_BYTES_MAX, KeyReceipt, RECEIPT_LIFETIME, RECEIPTS_MAX,
+    IDEMPOTENCY_KEY_BYTES_MAX, KeyReceipt, KeyReceipts, RECEIPT_LIFETIME, RECEIPTS_MAX,
 };
 pub(crate) use self::packed::{
     Contents, Reminder, SavedMessage, TAG_BYTES, VERSION_WITH_SPACES, append_tail,

@@ -12,6 +12,7 @@
 //! tag 4      expires:u64 shape:u64 method:bytes signature:bytes          the types of receipts
 //! tag 5      see `entries/spaces.rs`                                     the spaces of entries
 //! tag 6      see `entries/tail.rs`                                       the newest entries
+//! tag 7      see `answers.rs`                                            the notes on effects
 //! tag 16     saved_at:u64 end:u64                                       the end of the state
 //! tag 17     number:u64 complement:u64                                  its save in a `FileStore`
 //! tag 32     see `restore_hold.rs`                                      the hold of a restore
@@ -28,6 +29,7 @@
 
 use std::time::SystemTime;
 
+use super::answers::EffectNotes;
 use super::encoding::{BorrowedState, PackedInput, owned, put_bytes, put_state};
 use super::key_receipts::{KeyReceipt, KeyReceipts};
 use super::period::Period;
@@ -45,6 +47,7 @@ const UNFINISHED_TAG: u8 = 3;
 const SIGNATURE_TAG: u8 = 4;
 const SPACES_TAG: u8 = 5;
 const TAIL_TAG: u8 = 6;
+const EFFECTS_TAG: u8 = 7;
 
 /// The bytes of a tag and of its length.
 pub(crate) const TAG_BYTES: usize = 5;
@@ -64,6 +67,7 @@ pub(crate) struct Extras {
     pub(crate) reminders: Vec<Reminder>,
     pub(crate) receipts: KeyReceipts,
     pub(crate) spaces: Spaces,
+    pub(crate) effects: EffectNotes,
     /// The encoded tail. An incarnation takes it out, and adds the present one to each write.
     pub(crate) tail: Vec<u8>,
     /// The entries of the store and of later releases, with their tags.
@@ -125,9 +129,11 @@ impl Contents {
         let Extras {
             receipts,
             mut spaces,
+            effects,
             ..
         } = std::mem::take(&mut self.extras);
         spaces.forget();
+        self.extras.effects = effects.forgotten(spaces.outbox().is_some());
         (self.state, self.extras.receipts, self.extras.spaces) = (None, receipts, spaces);
     }
 
@@ -171,6 +177,7 @@ impl Extras {
                     .map(|it| (SIGNATURE_TAG, it.encode())),
             )
             .chain(spaces)
+            .chain(self.effects.encode().map(|it| (EFFECTS_TAG, it)))
             .chain(self.unknown.iter().cloned())
         {
             out.push(tag);
@@ -196,6 +203,7 @@ impl Extras {
                     .signatures
                     .push(SavedSignature::decode(content)?),
                 (SPACES_TAG, content) => extras.spaces = Spaces::decode(content)?,
+                (EFFECTS_TAG, content) => extras.effects = EffectNotes::decode(content)?,
                 (TAIL_TAG, content) => extras.tail = content.to_vec(),
                 (UNFINISHED_TAG, content) => extras.decode_unfinished(content)?,
                 (tag, content) => extras.unknown.push((tag, content.to_vec())),

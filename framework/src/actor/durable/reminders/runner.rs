@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::sync::Arc;
 
+use crate::mutations::ActorMutation;
 use crate::storage::{ClockFuture, OpenRecord, Reminder, backoff, time_of};
 
 /// The [`ReadMessage`](crate::actor::any_actor::ReadMessage) of an actor, without its type.
@@ -14,6 +15,8 @@ pub(crate) struct ReminderRunner {
     reader: ErasedReader,
     /// The number of the reminder whose handler runs.
     serving: Option<u64>,
+    /// Whether that reminder is the answer of an effect.
+    is_answer: bool,
     /// The attempts in a row whose outcome was not saved. Their reminder is still due, and would
     /// run in a busy loop without a back-off in memory.
     unsaved_attempts: u32,
@@ -31,6 +34,7 @@ impl ReminderRunner {
         Self {
             reader,
             serving: None,
+            is_answer: false,
             unsaved_attempts: 0,
         }
     }
@@ -43,9 +47,14 @@ impl ReminderRunner {
         self.serving
     }
 
+    /// Returns whether the running method has got an answer, which its first save removes (F3).
+    pub(crate) fn takes_answer(&self) -> bool {
+        self.serving.is_some() && self.is_answer && !ActorMutation::KeepsAnswer.is_planted()
+    }
+
     /// Notes that the handler of a reminder begins. Returns the number of its earlier attempts.
     pub(super) fn begin(&mut self, reminder: &Reminder) -> u32 {
-        self.serving = Some(reminder.number);
+        (self.serving, self.is_answer) = (Some(reminder.number), reminder.is_answer());
         (reminder.failures)
             .saturating_add(reminder.unfinished_before())
             .saturating_add(self.unsaved_attempts)

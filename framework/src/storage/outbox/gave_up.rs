@@ -1,0 +1,80 @@
+//! [`GaveUp`]: the answer of an effect that has ended without success.
+
+use std::fmt;
+
+use super::unsent::UnsentMessage;
+use crate::message::Message;
+use crate::message::schema::Schema;
+use crate::storage::{StoredState, archive_of};
+
+/// The longest reason. The answer is saved with its actor.
+const REASON_BYTES_MAX: usize = 1_024;
+
+/// The arguments of an answer without an output. An enum without variants converts to any type, so
+/// a node can give an effect up without knowing its kind. Such an enum has the layout of a `u8`.
+static ARGUMENTS: Schema = Schema::Arguments(
+    &["answer"],
+    &[&Schema::Of("result", &[&Schema::Enum(&[]), GaveUp::SCHEMA])],
+);
+
+/// The answer of an [`Effect`](crate::Effect) that has not succeeded, and is not tried again.
+#[quorate::message]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GaveUp {
+    key: String,
+    reason: String,
+    may_have_happened: bool,
+}
+
+impl GaveUp {
+    /// Creates such an answer, as a test of the method that takes it needs one.
+    pub fn new(key: impl Into<String>, reason: impl fmt::Display, may_have_happened: bool) -> Self {
+        let mut reason = reason.to_string();
+        reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+        Self {
+            key: key.into(),
+            reason,
+            may_have_happened,
+        }
+    }
+
+    /// Returns the idempotency key of the effect.
+    pub fn key(&self) -> &str {
+        &self.key
+    }
+
+    /// Returns the error of the last attempt, or says that an operator has dropped the effect.
+    pub fn reason(&self) -> &str {
+        &self.reason
+    }
+
+    /// Returns false only if each attempt is known to have changed nothing. Otherwise, ask the
+    /// outside system about the [key](Self::key) before you undo anything.
+    pub fn may_have_happened(&self) -> bool {
+        self.may_have_happened
+    }
+
+    /// Returns the arguments for the method that takes this answer.
+    pub(crate) fn into_answer(self) -> StoredState {
+        let archive = archive_of(&Err::<u8, _>(self)).expect("texts can be encoded");
+        StoredState::with_schema(ARGUMENTS.own(), &archive)
+    }
+
+    pub(in crate::storage) fn answer_for_dropped(unsent: &UnsentMessage) -> Option<StoredState> {
+        let key = &unsent.effect.as_ref()?.key;
+        Some(Self::new(key, "an operator has dropped it", true).into_answer())
+    }
+}
+
+impl fmt::Display for GaveUp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { key, reason, .. } = self;
+        let fate = match self.may_have_happened {
+            true => "may have happened",
+            false => "has not happened",
+        };
+        write!(f, "the effect {key:?} was given up, and {fate}: {reason}")
+    }
+}
+
+impl std::error::Error for GaveUp {}

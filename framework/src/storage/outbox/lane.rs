@@ -1,0 +1,182 @@
+//! [`Lane`]: the messages of one sender for one receiver, the size of their batches, and the pauses
+//! between those (D4, D5). Pure code.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::unsent::UnsentMessage;
+use crate::header::ref_name::RefName;
+
+/// The messages in the first batch of a lane, and the bounds of later ones.
+const FIRST_BATCH: usize = 8;
+const BATCH_MAX: usize = 512;
+const BATCH_BYTES_MAX: usize = 1 << 20;
+/// A batch that takes longer is followed by a smaller one, so that the receiver serves others too.
+const BATCH_TIME: Duration = Duration::from_millis(500);
+/// The bounds of the pause after a failed batch.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+pub(super) const PAUSE_MAX: Duration = Duration::from_mins(1);
+/// The shortest pause after a refusal. With less, a panicking method would near the restart limit.
+const REFUSAL_PAUSE_MIN: Duration = Duration::from_secs(3);
+/// The shortest pause after the second loss of the receiver's node. It is four times as long after
+/// each further loss. The first loss is most likely an ordinary fail-over.
+const NODE_LOSS_PAUSE_MIN: Duration = Duration::from_secs(10);
+/// The time after which a release is given up, by so many refusals in a row, so far apart. One
+/// refusal proves nothing, because the time may have passed in an outage.
+const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
+const LAST_REFUSALS: u8 = 3;
+const LAST_PAUSE: Duration = Duration::from_secs(15);
+
+#[derive(Default)]
+pub(super) struct Lane {
+    pub(super) waiting: VecDeque<Arc<UnsentMessage>>,
+    /// The last confirmed message.
+    pub(super) last: Option<Arc<UnsentMessage>>,
+    pub(super) is_releasable: bool,
+    /// Whether the lane waits for the time of its next batch, or has a batch under way.
+    pub(super) is_scheduled: bool,
+    /// The time without progress before the load.
+    pub(super) stalled_before: Duration,
+    /// The number up to which effects may have happened without an answer (F4).
+    pub(super) doubted_up_to: u64,
+    /// The refusals in a row of a release whose time is over.
+    last_refusals: u8,
+    /// The batches since the last progress during which the receiver's node was lost.
+    node_losses: u32,
+    /// The size of the next batch, once a batch has ended.
+    batch: Option<usize>,
+    /// The time of the last progress, or of the load.
+    progress_at: Duration,
+}
+
+/// Messages for one receiver that are sent together, or one release.
+pub(crate) struct SendBatch {
+    pub(super) to: RefName,
+    pub(crate) messages: Vec<Arc<UnsentMessage>>,
+    pub(super) is_release: bool,
+    /// Whether the batch before has failed, so that its effect runs without those of other lanes.
+    pub(crate) is_retry: bool,
+    pub(crate) doubted_up_to: u64,
+    pub(super) began: Duration,
+}
+
+/// The number of messages that the receiver has confirmed, and the fate of the next one.
+pub(crate) type BatchResult = (usize, Option<BatchFailure>);
+
+#[derive(Clone)]
+pub(crate) struct BatchFailure {
+    pub(crate) why: String,
+    pub(crate) fault: BatchFault,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BatchFault {
+    /// The cause is the receiver or the message.
+    Refusal,
+    /// The receiver's node was lost during the batch, perhaps because of the message.
+    NodeDown,
+    /// The receiver is busy or out of reach.
+    Transient,
+    /// The attempt of an effect has surely changed nothing.
+    WithoutEffect,
+}
+
+impl BatchFault {
+    pub(crate) fn because(self, why: impl Into<String>) -> BatchFailure {
+        BatchFailure {
+            why: why.into(),
+            fault: self,
+        }
+    }
+}
+
+impl SendBatch {
+    pub(super) fn has_effects(&self) -> bool {
+        self.messages.first().is_some_and(|it| it.effect.is_some())
+    }
+}
+
+impl Lane {
+    /// Returns the oldest messages, or else the release.
+    pub(super) fn next_batch(&self, now: Duration, to: RefName) -> SendBatch {
+        let (is_release, mut bytes) = (self.waiting.is_empty(), 0);
+        let waiting = self.waiting.iter().take(self.batch.unwrap_or(FIRST_BATCH));
+        let waiting = waiting.take_while(|it| {
+            bytes += it.size();
+            bytes <= BATCH_BYTES_MAX
+        });
+        let messages = waiting.chain(self.last.iter().filter(|_| is_release));
+        SendBatch {
+            to,
+            messages: messages.cloned().collect(),
+            is_release,
+            is_retry: self.batch == Some(1),
+            doubted_up_to: self.doubted_up_to,
+            began: now,
+        }
+    }
+
+    /// Notes the end of a batch. Returns the pause that a failure needs, without jitter.
+    pub(super) fn note_result(
+        &mut self,
+        now: Duration,
+        batch: &SendBatch,
+        confirmed: usize,
+        fault: Option<BatchFault>,
+    ) -> Duration {
+        if confirmed > 0 {
+            self.note_progress(now);
+        }
+        let pause_min = match fault {
+            Some(BatchFault::Refusal) => REFUSAL_PAUSE_MIN,
+            Some(BatchFault::NodeDown) if !batch.is_release => self.note_node_loss(),
+            _ => PAUSE_MIN,
+        };
+        if let Some(last) = batch.messages.last()
+            && fault.is_some_and(|it| it != BatchFault::WithoutEffect)
+        {
+            self.doubted_up_to = self.doubted_up_to.max(last.mark.number);
+        }
+        // No actor waits behind a batch of effects, so a slow one need not shrink.
+        let is_quick = batch.has_effects() || now.saturating_sub(batch.began) <= BATCH_TIME;
+        let size = if fault.is_none() && is_quick {
+            FIRST_BATCH.max(2 * confirmed)
+        } else {
+            confirmed / 2
+        };
+        (self.batch, self.is_scheduled) = (Some(size.clamp(1, BATCH_MAX)), false);
+        let (stalled, is_refused) = (self.stalled(now), fault == Some(BatchFault::Refusal));
+        let is_overdue = batch.is_release && is_refused && stalled >= RELEASE_TIMEOUT;
+        let pause_max = if is_overdue { LAST_PAUSE } else { PAUSE_MAX };
+        self.last_refusals = if is_overdue {
+            self.last_refusals + 1
+        } else {
+            0
+        };
+        (stalled / 2).max(pause_min).min(pause_max)
+    }
+
+    /// Returns the time without progress.
+    pub(super) fn stalled(&self, now: Duration) -> Duration {
+        self.stalled_before + now.saturating_sub(self.progress_at)
+    }
+
+    pub(super) fn gives_release_up(&self) -> bool {
+        self.last_refusals == LAST_REFUSALS
+    }
+
+    pub(super) fn note_progress(&mut self, now: Duration) {
+        (self.progress_at, self.stalled_before) = (now, Duration::ZERO);
+        self.node_losses = 0;
+    }
+
+    /// Counts a loss of the receiver's node, and returns the shortest pause after it.
+    fn note_node_loss(&mut self) -> Duration {
+        self.node_losses += 1;
+        let further = self.node_losses.checked_sub(2);
+        further.map_or(PAUSE_MIN, |it| {
+            NODE_LOSS_PAUSE_MIN * 4u32.saturating_pow(it)
+        })
+    }
+}

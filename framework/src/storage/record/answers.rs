@@ -1,0 +1,116 @@
+//! The part of a record that serves its effects: their answers, which are reminders, and
+//! [`EffectNotes`] (F3, F6, F7).
+//!
+//! ```text
+//! tag 7    answered_from:u64 last_sequence:u64
+//! ```
+
+use super::change::{Change, DueTime};
+use super::encoding::PackedInput;
+use super::packed::{Contents, Reminder, SavedMessage};
+use crate::mutations::ActorMutation;
+use crate::storage::clock::ClockReading;
+use crate::storage::{StoredState, UnsentMessage};
+
+/// The beginning of the name of each reminder that is an answer.
+const ANSWER_NAME: &str = "quorate.answer.";
+/// The most answers in a record, and the size from which it takes no further one.
+const ANSWERS_MAX: usize = 256;
+const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// The sequence numbers that belong to one millisecond. All numbers fit into an `f64`.
+const SEQUENCES_PER_MILLI: u64 = 1_000;
+
+/// The numbers that a record keeps for its effects. A 0 stands for none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct EffectNotes {
+    /// The number of the oldest effect whose answer is wanted. It ends with the state.
+    answered_from: u64,
+    last_sequence: u64,
+}
+
+impl EffectNotes {
+    /// Returns the notes that stay when the state ends, in a record that `has_outbox`.
+    pub(crate) fn forgotten(self, has_outbox: bool) -> Self {
+        match has_outbox {
+            true if ActorMutation::AnswersForgotten.is_planted() => self,
+            true => Self {
+                answered_from: 0,
+                ..self
+            },
+            false => Self::default(),
+        }
+    }
+
+    /// Notes an effect that has got its number, and gives it its sequence number.
+    pub(crate) fn add(&mut self, unsent: &mut UnsentMessage, now: ClockReading) {
+        let number = unsent.mark.number;
+        if unsent.answer_method().is_some() && !(1..number).contains(&self.answered_from) {
+            self.answered_from = number;
+        }
+        let mut sequence = now.latest.saturating_mul(SEQUENCES_PER_MILLI);
+        if unsent.is_ordered_effect() && !ActorMutation::NumbersByClock.is_planted() {
+            sequence = sequence.max(self.last_sequence.saturating_add(1));
+            self.last_sequence = sequence;
+        }
+        if let Some(effect) = &mut unsent.effect {
+            effect.sequence = sequence;
+        }
+    }
+
+    pub(super) fn encode(self) -> Option<Vec<u8>> {
+        let numbers = [self.answered_from, self.last_sequence];
+        (self != Self::default()).then(|| numbers.map(u64::to_le_bytes).concat())
+    }
+
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut input = PackedInput(bytes);
+        Some(Self {
+            answered_from: input.number()?,
+            last_sequence: input.number()?,
+        })
+    }
+}
+
+impl Contents {
+    /// Adds the answer of an effect, unless its state has ended. Returns false if there is no room.
+    pub(crate) fn take_answer(
+        &mut self,
+        effect: &UnsentMessage,
+        answer: &StoredState,
+        now: ClockReading,
+        serving: Option<u64>,
+    ) -> bool {
+        let number = effect.mark.number;
+        let is_wanted = (1..=number).contains(&self.extras.effects.answered_from);
+        let Some(method) = effect.answer_method().filter(|_| is_wanted) else {
+            return true;
+        };
+        let answers = || self.extras.reminders.iter().filter(|it| it.is_answer());
+        let bytes: usize = answers().map(|it| it.message.arguments.bytes.len()).sum();
+        if answers().count() >= ANSWERS_MAX || bytes >= ANSWER_BYTES_MAX {
+            return false;
+        }
+        let name = format!("{ANSWER_NAME}{}.{number}", effect.message.method);
+        let message = SavedMessage {
+            method: method.to_owned(),
+            arguments: answer.clone(),
+        };
+        Change::Remind(name, message, DueTime::At(now.passed)).apply(self, now, serving);
+        true
+    }
+
+    /// Drops the notes that no effect needs once the outbox is empty. A record without data of its
+    /// own leaves the rise of its sequence numbers to the clock, so that it can be deleted.
+    pub(crate) fn end_effects(&mut self, now: ClockReading) {
+        let extras = &mut self.extras;
+        let has_data = self.state.is_some() || extras.spaces.tables().is_some();
+        let is_passed = extras.effects.last_sequence / SEQUENCES_PER_MILLI < now.latest;
+        extras.effects = extras.effects.forgotten(has_data || !is_passed);
+    }
+}
+
+impl Reminder {
+    pub(crate) fn is_answer(&self) -> bool {
+        self.name.starts_with(ANSWER_NAME)
+    }
+}
