@@ -114,6 +114,17 @@ impl Simulation {
         }
     }
 
+    /// As [`run`](Self::run), for a test that names its own type of error, such as the `MainError`
+    /// of `quorate-regions`.
+    ///
+    /// # Panics
+    ///
+    /// As for [`run`](Self::run).
+    #[track_caller]
+    pub fn run_fallible<E: std::fmt::Display>(self, test: impl AsyncFn() -> Result<(), E> + Sync) {
+        self.run(async || test().await.map_err(SimulationError::without_place));
+    }
+
     /// As [`run`](Self::run), but returns the first seed that fails. Let this be the last
     /// simulation of its test: in the processes of a later one, it is skipped and returns `None`.
     ///

@@ -5,7 +5,8 @@ use std::panic::Location;
 
 /// The result of a simulated test: `()`, or `Result<(), SimulationError>`.
 #[diagnostic::on_unimplemented(
-    note = "return `()`, or pass errors on with `?` and end with `Ok(())`"
+    note = "return `()`, or pass errors on with `?` and end with `Ok(())`",
+    note = "for a test with its own type of error, such as `MainError`, write `run_fallible`"
 )]
 pub trait SimulationOutcome {
     /// Returns the text of the error, if the test has failed.
@@ -16,6 +17,12 @@ pub trait SimulationOutcome {
 ///
 /// A test has this one type of error, so that its closure needs no annotation.
 pub struct SimulationError(String);
+
+impl SimulationError {
+    pub(super) fn without_place(error: impl fmt::Display) -> Self {
+        Self(format!("{error:#}"))
+    }
+}
 
 impl SimulationOutcome for () {
     fn into_error(self) -> Option<String> {
