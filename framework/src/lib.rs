@@ -165,7 +165,8 @@ pub use quorate_macros::{actor, message, supervisor};
 pub use crate::actor::context::{Context, TASKS_MAX, TooManyTasks};
 pub use crate::actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub use crate::actor::durable::{
-    Events, InvalidPosition, Position, ReadError, Saving, Stateful, Table, TableCursor,
+    AnswerMethod, Effect, EffectAttempt, EffectError, EffectRun, Events, InvalidPosition, Position,
+    ReadError, Saving, Stateful, Table, TableCursor,
 };
 pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::names::Name;
@@ -197,7 +198,7 @@ pub use crate::registry::Registry;
 pub use crate::runtime::inline::{InlineCalls, InlinePolicy};
 pub use crate::runtime::mailbox::MAILBOX_MAX;
 pub use crate::storage::{
-    ClockFuture, FileStore, MemoryStore, REMINDERS_MAX, SaveError, StateStore, StoredState,
+    ClockFuture, FileStore, GaveUp, MemoryStore, REMINDERS_MAX, SaveError, StateStore, StoredState,
     Storing, TableKey, WallClock,
 };
 pub use crate::subscription::{Subscription, SubscriptionError};

@@ -185,6 +185,7 @@ impl System {
         let report = root.shut_down().await;
         // The sessions end after the last actor, so an actor cannot wait for them.
         if root.current_actor().is_none() {
+            self.effects().end();
             self.flush_sessions().await;
         }
         report

@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use crate::actor::Actor;
 use crate::actor::cell::inline_start::LIFE_STEP;
-use crate::actor::durable::pipeline;
+use crate::actor::durable::{EffectRunners, pipeline};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::names::{Name, Names};
 use crate::actor::refs::raw_ref::RawRef;
@@ -66,6 +66,7 @@ struct Inner {
     /// Has at most an entry for each method of the program, and one for each type of actor.
     refused_methods: Mutex<BTreeSet<RefusedMethod>>,
     courier_pauses: CourierPauses,
+    effects: EffectRunners,
     repetitions: Repetitions,
     /// The `Topics`, a type that only `subscription` knows.
     topics: OnceLock<Box<dyn Any + Send + Sync>>,
@@ -98,6 +99,7 @@ impl System {
             has_peers: AtomicBool::new(false),
             refused_methods: Mutex::default(),
             courier_pauses: CourierPauses::default(),
+            effects: EffectRunners::default(),
             repetitions: Repetitions::default(),
             topics: OnceLock::new(),
             used_tables: Arc::default(),
@@ -239,6 +241,10 @@ impl System {
 
     pub(crate) fn courier_pauses(&self) -> &CourierPauses {
         &self.0.courier_pauses
+    }
+
+    pub(crate) fn effects(&self) -> &EffectRunners {
+        &self.0.effects
     }
 
     pub(crate) fn topics(&self) -> &OnceLock<Box<dyn Any + Send + Sync>> {

@@ -41,13 +41,16 @@
 //! Actor, Storable      the methods that other nodes may call; the schema of a stored value
 //! ActorAddress, Peer   the name in an address; the ref for an address
 //! ChildSpec, Spec      the store, name, policy, lifetime, eviction, view and watch of an actor
+//! Effect               the types of its saved inputs
 //! Lease, Validity      the end of a lease, its holds and its admission, and the work that waits
 //! Redirector           held casts, early and refused calls, absent actors, refs that move along
+//! Saving               the system of its actor
 //! SchemaCheck          the stored types of a program
 //! StateStore           rows, wake-ups, the hold of a restore, the status of the outbox
 //! StoredState          the facts of a record, and its reduced forms
 //! System               the owning cluster; the resolvers of names, keys and marks; the methods
-//!                      that it has refused; the end of actors whose leases have expired
+//!                      that it has refused; the end of actors whose leases have expired;
+//!                      the functions of effects
 //! SystemBuilder        a schema file that is parsed already
 //! WallClock            the time that has surely passed, and that of a take-over
 //! ```
@@ -77,6 +80,10 @@ pub use crate::admission::{AdmissionQueue, RetryBudget, SlotKind, StoreSlot};
 pub use crate::storage::{
     ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId,
 };
+
+// Effects.
+pub use crate::actor::durable::EffectFunction;
+pub use crate::storage::EFFECT_RECEIVER;
 
 // Durable messages and reminders whose actor does not run.
 pub use self::work::{deliver_unsent, retry_unsent};

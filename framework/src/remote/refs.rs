@@ -20,6 +20,7 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 
 use crate::actor::cell::ActorCell;
 use crate::actor::context::Context;
+use crate::actor::durable::EffectRunners;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::RedirectTarget;
@@ -231,9 +232,8 @@ impl Receivers for System {
         self.courier_pauses()
     }
 
-    fn run_effects(&self, _: EffectJob) -> BoxFuture<'static, EffectOutcome> {
-        let fault = crate::storage::BatchFault::WithoutEffect;
-        Box::pin(async move { Err(fault.because("this node has no function for it")) })
+    fn run_effects(&self, job: EffectJob) -> BoxFuture<'static, EffectOutcome> {
+        EffectRunners::run(self, job)
     }
 }
 

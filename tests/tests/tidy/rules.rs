@@ -4,7 +4,12 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 10] = [
+const PAGES: [(char, &[&str], &str); 11] = [
+    (
+        'F',
+        &["framework/src/actor/durable", "framework/src/storage"],
+        "docs/internals/effects.md",
+    ),
     ('S', &["framework/src"], "docs/internals/streams.md"),
     (
         'B',

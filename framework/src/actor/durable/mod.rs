@@ -8,6 +8,7 @@
 //! tables/     typed and ordered entries
 //! events/     a table as a history that others subscribe to
 //! sends       messages that must arrive
+//! effects/    work outside of the program that must happen, and its answer
 //! once/       calls that may be repeated, and the attempts of durable messages
 //! pipeline/   methods whose replies and casts wait for their saves
 //! types       the types as which an actor reads its stored data
@@ -15,6 +16,7 @@
 //! ```
 //! The saved data itself, with its bytes and its stores, is in [`storage`](crate::storage).
 
+mod effects;
 mod events;
 mod field;
 pub(crate) mod once;
@@ -27,6 +29,10 @@ mod tables;
 mod types;
 mod view;
 
+pub(crate) use self::effects::EffectRunners;
+pub use self::effects::{
+    AnswerMethod, Effect, EffectAttempt, EffectError, EffectFunction, EffectRun,
+};
 pub(crate) use self::events::{EventPage, LiveEvent, NoEvents};
 pub use self::events::{Events, InvalidPosition, Position};
 pub(crate) use self::field::reset_field;

@@ -12,9 +12,9 @@ use std::path::Path;
 
 use self::verdict::PresentType;
 use crate::actor::Actor;
-use crate::actor::durable::Table;
-use crate::message::Storable;
+use crate::actor::durable::{Effect, Table};
 use crate::message::schema::{Schema, SchemaFile, SchemaLine, Subject};
+use crate::message::{Message, Storable};
 use crate::storage::{StoredTypes, TableKey};
 
 const HEADER: &str = "\
@@ -89,6 +89,11 @@ impl SchemaCheck {
         let subject = Subject::new("keys", values.subject.words().1);
         let keys = StoredTypes::new(subject, &[keys::schema_of(table)]);
         self.stored(values).stored(keys)
+    }
+
+    /// Adds the input of an effect. Its output is checked with the methods that take it.
+    pub fn effect(self, effect: Effect<impl Storable, impl Message>) -> Self {
+        self.stored(effect.stored_types())
     }
 
     /// Adds a name under which the data of an actor is stored.

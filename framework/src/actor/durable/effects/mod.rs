@@ -1,0 +1,206 @@
+//! [`Effect`]: work outside of the program that an actor saves with its state, and that must happen.
+//!
+//! ```text
+//! saving     an effect as a part of a save
+//! attempt    the arguments and the error of the user's function
+//! function   that function without its types, and its registration
+//! runner     runs the attempts of one kind on this node
+//! jobs       decides which of them begin, and keeps their results         (pure)
+//! metrics    the numbers of one kind
+//! ```
+//! The [outbox](crate::storage) keeps the effects, and decides when one is tried again. The rules
+//! F1 to F8 are in `docs/internals/effects.md`.
+
+mod attempt;
+mod function;
+mod jobs;
+mod metrics;
+mod runner;
+mod saving;
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::time::Duration;
+
+pub use self::attempt::{EffectAttempt, EffectError};
+pub use self::function::EffectFunction;
+pub(crate) use self::runner::EffectRunners;
+pub use self::saving::{AnswerMethod, EffectRun};
+use crate::message::schema::Subject;
+use crate::message::{Message, Storable};
+use crate::storage::StoredTypes;
+
+/// The longest name of a kind.
+const NAME_BYTES_MAX: usize = 64;
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A kind of work outside of the program, such as a payment, with the input `I` and the output `O`.
+///
+/// An actor saves an effect in the same write as its state, by [`Saving::run`](crate::Saving::run).
+/// The function that does the work is registered by [`System::effect`](crate::System::effect).
+///
+/// - **It begins only when its write is confirmed**, and runs beside the actor.
+/// - **It runs at least once**, also after the actor was forgotten or all nodes were down. All
+///   attempts have the same [idempotency key](EffectAttempt::key). They may overlap when the actor
+///   has moved to another node.
+/// - **Its answer changes the actor's saved state once**, if it has a [method](EffectRun::then).
+///
+/// The manual has [the details](https://github.com/quorate/quorate/blob/main/docs/how-to/effects.md).
+///
+/// # Examples
+///
+/// ```
+/// use quorate::prelude::*;
+/// use quorate::{Effect, GaveUp, MemoryStore};
+///
+/// static PAY: Effect<u64, String> = Effect::new("pay").timeout(Duration::from_secs(5));
+///
+/// #[actor]
+/// #[derive(Default)]
+/// pub struct Order {
+///     #[saved]
+///     stage: String,
+/// }
+///
+/// #[actor]
+/// impl Order {
+///     pub async fn buy(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+///         self.stage = "paying".to_owned();
+///         cx.save(&self.stage).run(PAY.with(cents).then(Self::paid)).await
+///     }
+///
+///     pub async fn paid(
+///         &mut self,
+///         receipt: Result<String, GaveUp>,
+///         cx: &mut Context<Self>,
+///     ) -> Result<(), SaveError> {
+///         self.stage = receipt.unwrap_or_else(|gave_up| gave_up.to_string());
+///         cx.save(&self.stage).await
+///     }
+///
+///     pub fn stage(&self) -> String {
+///         self.stage.clone()
+///     }
+/// }
+///
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let system = System::new("shop");
+/// system.effect(PAY, async |_attempt, cents| Ok(format!("paid {cents}")));
+/// let order = system.spawn(Order::spec().store(MemoryStore::default())).await?;
+/// order.buy(500).await??;
+/// while order.stage().await? != "paid 500" {
+///     tokio::task::yield_now().await;
+/// }
+/// # Ok(())
+/// # }
+/// ```
+pub struct Effect<I, O = ()> {
+    settings: EffectSettings,
+    types: PhantomData<fn(I) -> O>,
+}
+
+/// A kind without its types.
+#[derive(Clone, Copy, Debug)]
+struct EffectSettings {
+    name: &'static str,
+    timeout: Duration,
+    give_up_after: Duration,
+    /// `None` leaves the choice to the registration.
+    concurrency: Option<usize>,
+    is_ordered: bool,
+}
+
+impl<I: Storable, O: Message> Effect<I, O> {
+    /// Names a kind. Saved effects have this name, so another name is another kind.
+    ///
+    /// # Panics
+    /// Unless the name has 1 to 64 ASCII letters, digits, `-` and `_`. For a `static` or a `const`,
+    /// the build fails instead.
+    pub const fn new(name: &'static str) -> Self {
+        let mut rest = name.as_bytes();
+        while let [
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_',
+            after @ ..,
+        ] = rest
+        {
+            rest = after;
+        }
+        assert!(
+            rest.is_empty() && !name.is_empty() && name.len() <= NAME_BYTES_MAX,
+            "the name of an effect has 1 to 64 ASCII letters, digits, `-` and `_`"
+        );
+        Self {
+            settings: EffectSettings {
+                name,
+                timeout: DEFAULT_TIMEOUT,
+                give_up_after: Duration::MAX,
+                concurrency: None,
+                is_ordered: false,
+            },
+            types: PhantomData,
+        }
+    }
+
+    /// Sets the time after which an attempt is dropped, and counts as failed. The default is 30 s.
+    ///
+    /// # Panics
+    /// If the time is zero.
+    #[must_use]
+    pub const fn timeout(mut self, timeout: Duration) -> Self {
+        assert!(!timeout.is_zero(), "an attempt needs some time");
+        self.settings.timeout = timeout;
+        self
+    }
+
+    /// Gives an effect up at its first failure from this [age](EffectAttempt::age) on. By default,
+    /// only a [permanent error](EffectError::permanent) does that.
+    #[must_use]
+    pub const fn give_up_after(mut self, age: Duration) -> Self {
+        self.settings.give_up_after = age;
+        self
+    }
+
+    /// Sets the most attempts of this kind that one node runs at once. The default is 256, and 4
+    /// for a function that takes [batches](crate::System::effect_batches).
+    ///
+    /// # Panics
+    /// If the number is zero.
+    #[must_use]
+    pub const fn concurrency(mut self, attempts: usize) -> Self {
+        assert!(attempts > 0, "a node must run at least one attempt");
+        self.settings.concurrency = Some(attempts);
+        self
+    }
+
+    /// Lets each effect of an actor begin only after the one before it has ended. An effect may
+    /// still run again later, which its [number](EffectAttempt::number) shows.
+    #[must_use]
+    pub const fn in_order(mut self) -> Self {
+        self.settings.is_ordered = true;
+        self
+    }
+
+    /// Returns the types as which this program reads the saved inputs.
+    #[doc(hidden)]
+    pub fn stored_types(self) -> StoredTypes {
+        StoredTypes::new(
+            Subject::new("effect", self.settings.name),
+            &[I::STORED_SCHEMA],
+        )
+    }
+}
+
+impl<I, O> Clone for Effect<I, O> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<I, O> Copy for Effect<I, O> {}
+
+impl<I, O> fmt::Debug for Effect<I, O> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Effect({:?})", self.settings.name)
+    }
+}

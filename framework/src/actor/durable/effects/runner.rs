@@ -1,0 +1,269 @@
+//! [`EffectRunners`]: runs the attempts of each kind on this node, apart from their couriers.
+
+use std::collections::BTreeMap;
+use std::future::{poll_fn, ready};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
+use tracing::{Instrument as _, Span};
+
+use super::function::{EffectTypes, Inputs, unreadable};
+use super::jobs::{JobFacts, Jobs};
+use super::metrics::{AttemptEnd, EffectMetrics};
+use super::{EffectAttempt, EffectError, EffectFunction};
+use crate::actor::system::System;
+use crate::header::panics;
+use crate::lease::Lease;
+use crate::mutations::ActorMutation;
+use crate::runtime::erased::{BoxFuture, erased};
+use crate::runtime::lock::{Mutex, RwLock};
+use crate::runtime::log_limiter::log_limited;
+use crate::storage::{
+    BatchFault, EffectJob, EffectOutcome, GaveUp, SavedMessage, StoredState, UnsentMessage,
+    saved_at,
+};
+
+/// The runner of each kind that a system has a function for.
+#[derive(Default)]
+pub(crate) struct EffectRunners {
+    kinds: RwLock<BTreeMap<&'static str, Arc<Runner>>>,
+    has_ended: watch::Sender<bool>,
+}
+
+struct Runner {
+    function: EffectFunction,
+    jobs: Mutex<Jobs<QueuedJob, watch::Sender<Option<EffectOutcome>>>>,
+    metrics: EffectMetrics,
+}
+
+struct QueuedJob {
+    job: EffectJob,
+    /// The number of effects at the beginning of the job's batch that this attempt takes.
+    count: usize,
+    since: Instant,
+}
+
+impl EffectRunners {
+    pub(super) fn insert(&self, function: EffectFunction) {
+        let name = function.settings.name;
+        let runner = Runner {
+            function,
+            jobs: Mutex::new(Jobs::new()),
+            metrics: EffectMetrics::new(name),
+        };
+        self.kinds.write().insert(name, Arc::new(runner));
+    }
+
+    pub(super) fn types_of(&self, name: &str) -> Option<EffectTypes> {
+        Some(self.kinds.read().get(name)?.function.types)
+    }
+
+    /// Drops all attempts, and the functions, which may keep their system alive.
+    pub(crate) fn end(&self) {
+        self.has_ended.send_replace(true);
+        let kinds = std::mem::take(&mut *self.kinds.write());
+        drop(kinds);
+    }
+
+    /// See [`Receivers::run_effects`](crate::storage::Receivers::run_effects).
+    pub(crate) fn run(system: &System, job: EffectJob) -> BoxFuture<'static, EffectOutcome> {
+        let kind = job.batch.messages.first().map(|it| &*it.message.method);
+        let runner = kind.and_then(|it| system.effects().kinds.read().get(it).cloned());
+        let joined = runner.ok_or("this node has no function for it; add one by `.effect(..)`");
+        let mut slot = match joined.and_then(|it| it.join(system, job)) {
+            Ok(slot) => slot,
+            Err(why) => return Box::pin(ready(Err(BatchFault::WithoutEffect.because(why)))),
+        };
+        Box::pin(async move {
+            let outcome = slot.wait_for(Option::is_some).await.ok();
+            let ended = || Err(BatchFault::Transient.because("its lease or its node has ended"));
+            outcome.and_then(|it| it.clone()).unwrap_or_else(ended)
+        })
+    }
+}
+
+impl Runner {
+    /// Returns the slot of a job, which is queued unless it is known.
+    fn join(
+        self: Arc<Self>,
+        system: &System,
+        job: EffectJob,
+    ) -> Result<watch::Receiver<Option<EffectOutcome>>, &'static str> {
+        let job = QueuedJob {
+            count: job.batch.messages.len().min(self.function.batch_max),
+            since: Instant::now(),
+            job,
+        };
+        let (facts, mut jobs) = (job.facts(), self.jobs.lock());
+        if let Some(slot) = jobs.slot(facts.id)
+            && !ActorMutation::RepeatsAtEachStart.is_planted()
+        {
+            return Ok(slot.subscribe());
+        }
+        let (slot, outcome) = watch::channel(None);
+        if !jobs.add(facts, job, slot) {
+            return Err("too many effects of its kind wait on this node");
+        }
+        let needs_worker = jobs.add_worker(self.function.concurrency);
+        drop(jobs);
+        if needs_worker {
+            (system.runtime()).spawn(erased(self.work_until_end(system.clone())));
+        }
+        Ok(outcome)
+    }
+
+    async fn work_until_end(self: Arc<Self>, system: System) {
+        let mut has_ended = system.effects().has_ended.subscribe();
+        tokio::select! {
+            biased;
+            _ = has_ended.wait_for(|it| *it) => {}
+            () = self.work(&system) => {}
+        }
+    }
+
+    async fn work(&self, system: &System) {
+        loop {
+            let jobs = (self.jobs.lock()).next_attempt(self.function.batch_max, |job, slot| {
+                !slot.is_closed() && job.job.lease.as_ref().is_none_or(Lease::is_valid)
+            });
+            let sole = match &jobs[..] {
+                [] => return,
+                [(_, job)] if job.count == 1 => Some(job),
+                _ => None,
+            };
+            let span = sole.map_or_else(Span::none, |it| it.effects()[0].message.span("effect"));
+            let timer = self.metrics.begin();
+            let result = self.attempt(system, &jobs).instrument(span.clone()).await;
+            let (end, answer) = self.judge(result, sole);
+            timer.end(end);
+            // The method for the answer goes on in the trace of the effect.
+            let answer = answer.map(|arguments| {
+                let method = String::new();
+                span.in_scope(|| SavedMessage { method, arguments }.traced().arguments)
+            });
+            self.publish(&jobs, &answer);
+            tokio::task::coop::consume_budget().await;
+        }
+    }
+
+    /// Runs the function once.
+    async fn attempt(
+        &self,
+        system: &System,
+        jobs: &[(JobFacts, QueuedJob)],
+    ) -> Result<StoredState, EffectError> {
+        let limit = self.function.settings.timeout;
+        let mut work = pin!(async {
+            let inputs = self.inputs(system, jobs)?;
+            (self.function.call)(system, inputs)?.await
+        });
+        let caught = poll_fn(|task| panics::poll_caught(work.as_mut(), task));
+        match timeout(limit, caught).await {
+            Ok(Ok(result)) => result,
+            Ok(Err(panic)) => Err(EffectError::transient(format_args!("its function {panic}"))),
+            Err(_) => Err(EffectError::transient(format_args!(
+                "it has not ended within {limit:?}"
+            ))),
+        }
+    }
+
+    fn inputs(
+        &self,
+        system: &System,
+        jobs: &[(JobFacts, QueuedJob)],
+    ) -> Result<Inputs, EffectError> {
+        let (types, mut inputs) = (self.function.stored.clone().in_system(system), Vec::new());
+        for (_, job) in jobs {
+            for effect in job.effects() {
+                let data = effect.message.arguments.data();
+                let converted = types.convert(data.ok_or_else(|| unreadable("it is damaged"))?);
+                inputs.push((job.attempt(effect), converted.map_err(unreadable)?.1));
+            }
+        }
+        Ok(inputs)
+    }
+
+    /// Turns a final failure into an answer (F4). Only an effect that was tried alone is given up.
+    fn judge(
+        &self,
+        result: Result<StoredState, EffectError>,
+        sole: Option<&QueuedJob>,
+    ) -> (AttemptEnd, Result<StoredState, EffectError>) {
+        let (Err(error), Some(job)) = (&result, sole) else {
+            let end = result
+                .as_ref()
+                .map_or(AttemptEnd::Failed, |_| AttemptEnd::Succeeded);
+            return (end, result);
+        };
+        let (effect, settings) = (&job.effects()[0], &self.function.settings);
+        let EffectAttempt { key, age, .. } = job.attempt(effect);
+        if !error.is_permanent && age < settings.give_up_after {
+            return (AttemptEnd::Failed, result);
+        }
+        let was_doubted = effect.mark.number <= job.job.batch.doubted_up_to;
+        let gave_up = GaveUp::new(key, error, error.may_have_happened || was_doubted);
+        if effect.answer_method().is_none() {
+            let effect = settings.name;
+            log_limited!(target: "quorate::dead_letter", WARN, "an effect was given up, and no method takes its answer", effect, %gave_up);
+        }
+        (AttemptEnd::GaveUp, Ok(gave_up.into_answer()))
+    }
+
+    fn publish(
+        &self,
+        attempt: &[(JobFacts, QueuedJob)],
+        answer: &Result<StoredState, EffectError>,
+    ) {
+        let mut jobs = self.jobs.lock();
+        for (facts, job) in attempt {
+            let last = job.effects().last().map_or(0, |it| it.mark.number);
+            let outcome = match answer {
+                Ok(answer) => Ok((last, answer.clone())),
+                Err(error) if error.may_have_happened => {
+                    Err(BatchFault::Transient.because(&error.reason))
+                }
+                Err(error) => Err(BatchFault::WithoutEffect.because(&error.reason)),
+            };
+            if let Some(slot) = jobs.slot(facts.id) {
+                slot.send_replace(Some(outcome));
+            }
+            match answer {
+                Ok(answer) => jobs.keep(facts.id, answer.bytes.len()),
+                Err(_) => jobs.forget(facts.id),
+            }
+        }
+    }
+}
+
+impl QueuedJob {
+    fn effects(&self) -> &[Arc<UnsentMessage>] {
+        &self.job.batch.messages[..self.count]
+    }
+
+    fn facts(&self) -> JobFacts {
+        let first = self.effects()[0].mark;
+        JobFacts {
+            id: (
+                first.life,
+                first.number,
+                self.job.lease.as_ref().map_or(0, Lease::epoch),
+            ),
+            effects: self.count,
+            bytes: self.effects().iter().map(|it| it.size()).sum(),
+            runs_alone: self.job.batch.is_retry,
+        }
+    }
+
+    fn attempt(&self, effect: &UnsentMessage) -> EffectAttempt {
+        let age = self.job.now.saturating_sub(saved_at(effect.mark.number));
+        let (key, number) = (effect.effect.as_ref()).map_or(("", 0), |it| (&it.key, it.sequence));
+        EffectAttempt {
+            key: key.to_owned(),
+            age: Duration::from_millis(age) + self.since.elapsed(),
+            number,
+        }
+    }
+}
