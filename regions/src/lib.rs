@@ -200,7 +200,7 @@ pub use id::{ConfigVersion, Epoch, MemberName, RaftGroupId, RaftNode, ResourceId
 pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{
     Client, ClientError, Cluster, ClusterBuilder, ClusterEvents, FindError, InCluster, InGroup,
-    InPlace, JoinError, MainError, ServeError, Stopping, WorkGuard, guard,
+    InPlace, JoinError, MainError, SendByName, ServeError, Stopping, WorkGuard, guard,
 };
 #[doc(inline)]
 pub use replica::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause};

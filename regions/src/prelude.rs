@@ -6,6 +6,8 @@ pub use quorate::prelude::*;
 
 pub use crate::config::Config;
 pub use crate::groups::{Group, GroupName};
-pub use crate::node::{Cluster, ClusterBuilder, InCluster, InGroup, InPlace, MainError};
+pub use crate::node::{
+    Cluster, ClusterBuilder, InCluster, InGroup, InPlace, MainError, SendByName as _,
+};
 pub use crate::sharding::{ClusterSupervisor, KeyedActors};
 pub use crate::singleton::Readiness;

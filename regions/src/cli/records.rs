@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use quorate::host::EFFECT_RECEIVER;
+
 use super::Exit;
 use crate::admin::{JsonRecord, JsonRecords};
 use crate::hosting::{ShownEntries, ShownMessage, TablePosition};
@@ -167,7 +169,10 @@ pub(super) fn message_line(it: &ShownMessage) -> String {
         key => format!("{} {key:?}", it.receiver),
     };
     let (number, method, since) = (&it.number, &it.method, time(it.saved_at));
-    let head = printable(&format!("unsent {number}: {method} of {to} since {since}"));
+    let head = printable(&match it.receiver.starts_with(EFFECT_RECEIVER) {
+        true => format!("unsent {number}: {to} since {since}"),
+        false => format!("unsent {number}: {method} of {to} since {since}"),
+    });
     format!("{head}: {}", value(it.arguments.as_deref()))
 }
 

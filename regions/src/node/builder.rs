@@ -6,9 +6,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::host::{SchemaFile, SharedLog, StoredTypes};
+use quorate::host::{EffectFunction, SchemaFile, SharedLog, StoredTypes};
 use quorate::message::Storable;
-use quorate::{Actor, ChildSpec, Name, Spec, StartError, System};
+use quorate::{
+    Actor, ChildSpec, Effect, EffectAttempt, EffectError, Message, Name, Spec, StartError, System,
+};
 
 use crate::config::Config;
 use crate::groups::{GroupExchange, NodeGroups};
@@ -43,6 +45,7 @@ pub struct ClusterBuilder {
     config: Config,
     singletons: Vec<Registration>,
     local: Vec<LocalStart>,
+    effects: Vec<EffectFunction>,
     older: OlderArguments,
     schemas: Option<String>,
     types: ProgramTypes,
@@ -54,6 +57,7 @@ impl ClusterBuilder {
             config,
             singletons: Vec::new(),
             local: Vec::new(),
+            effects: Vec::new(),
             older: OlderArguments::default(),
             schemas: None,
             types: ProgramTypes::default(),
@@ -217,6 +221,38 @@ impl ClusterBuilder {
         self.register_shards(name.as_str(), |_, _| None, ClusterSupervisor::<A, T>::new)
     }
 
+    /// Sets the function that does the work of an [`Effect`], as [`System::effect`] does. Each node
+    /// that runs an actor with such effects needs it. A later call for the same kind replaces the
+    /// function, so a test can build the real program and then give it a stand-in.
+    pub fn effect<I: Storable, O: Message, Work>(
+        mut self,
+        effect: Effect<I, O>,
+        function: impl FnOnce(EffectAttempt, I) -> Work + Clone + Send + Sync + 'static,
+    ) -> Self
+    where
+        Work: Future<Output = Result<O, EffectError>> + Send + 'static,
+    {
+        self.types.add_stored(effect.stored_types());
+        self.effects.push(EffectFunction::single(effect, function));
+        self
+    }
+
+    /// As [`effect`](Self::effect), for a function that takes up to `batch_max` effects at once.
+    /// See [`System::effect_batches`].
+    pub fn effect_batches<I: Storable, Work>(
+        mut self,
+        effect: Effect<I>,
+        batch_max: usize,
+        function: impl FnOnce(Vec<(EffectAttempt, I)>) -> Work + Clone + Send + Sync + 'static,
+    ) -> Self
+    where
+        Work: Future<Output = Result<(), EffectError>> + Send + 'static,
+    {
+        self.types.add_stored(effect.stored_types());
+        (self.effects).push(EffectFunction::batches(effect, batch_max, function));
+        self
+    }
+
     /// Adds the shards of `name`. `actors` makes what this node needs to run their actors, and
     /// `typed` the value that users get.
     fn register_shards<A: Actor, T: Any + Send + Sync>(
@@ -274,6 +310,7 @@ impl ClusterBuilder {
             config,
             singletons: registrations,
             local,
+            effects,
             older,
             schemas,
             ..
@@ -284,6 +321,9 @@ impl ClusterBuilder {
         super::runtime::check_simulated(&config)?;
         let mut admin = Admin::start(&config).await?;
         let mut node = NodeRuntime::start(&config, &options, &schemas).await?;
+        for function in effects {
+            node.app.add_effect(function);
+        }
         let mut registrar = Registrar::new(&config, &node, older);
         let mut typed = BTreeMap::new();
         for (name, make) in registrations {

@@ -4,6 +4,7 @@
 //!   reasons why a node cannot join, and `main_error` prints the errors of `main`.
 //! - `registrar`: makes the singletons and shards of the registered names; `in_cluster` gives
 //!   actors their refs, and `locator` finds those of other regions.
+//! - `send_by_name`: durable sends to those names.
 //! - `program_types`: the registered types, for the schema check.
 //! - `runtime`: the threads, systems and tasks of a node; `connections` configures its sessions.
 //! - `client`, `explorer`: a program outside of the cluster; `lookup` finds actors on a given node.
@@ -32,6 +33,7 @@ mod main_error;
 mod program_types;
 mod registrar;
 mod runtime;
+mod send_by_name;
 
 pub use builder::ClusterBuilder;
 pub use client::Client;
@@ -44,6 +46,7 @@ pub use in_cluster::{InCluster, InGroup, InPlace};
 pub use main_error::MainError;
 #[cfg(feature = "test-util")]
 pub(crate) use runtime::JoinOptions;
+pub use send_by_name::SendByName;
 
 #[cfg(feature = "cli")]
 pub(crate) use self::error::no_inspector;

@@ -10,6 +10,7 @@
     )
 )]
 
+use quorate::host::StoredTypes;
 use quorate::message::Storable;
 use quorate::{Actor, Spec};
 #[cfg(feature = "test-util")]
@@ -32,6 +33,12 @@ impl ProgramTypes {
     pub(super) fn add_spec<S: Spec>(&mut self, _: &S) {
         #[cfg(feature = "test-util")]
         self.0.push(Box::new(|check, _| check.actor::<S::Actor>()));
+    }
+
+    pub(super) fn add_stored(&mut self, types: StoredTypes) {
+        #[cfg(feature = "test-util")]
+        self.0
+            .push(Box::new(move |check, _| check.stored(types.clone())));
     }
 
     pub(super) fn add_children<T: Storable>(&mut self, supervisor: &'static str) {

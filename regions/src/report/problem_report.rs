@@ -112,6 +112,10 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ActorProblem::EntriesFail => format!(
             "the store keeps failing for the entries of {name}, so their reads and saves may fail: {detail}; check the disks of the regions, or the database"
         ),
+        ActorProblem::Undelivered if finding.detail.starts_with("the effect ") => format!(
+            "{actor} keeps an effect until it succeeds or you use `quorate drop-message`: {}",
+            printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
+        ),
         ActorProblem::Undelivered => format!(
             "{actor} keeps a message until you mend its receiver or use `quorate drop-message`: {}",
             printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))

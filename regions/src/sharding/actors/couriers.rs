@@ -157,16 +157,24 @@ impl ShardActors {
                 () = turn.contended() => continue,
                 delivered = self.deliver_all(key) => delivered,
             };
-            if let Ok(due) = delivered {
-                self.known.lock().couriers.remove(key);
-                return self.note_asleep(due);
+            match delivered {
+                // An effect has an answer, and others go on until the actor starts for it.
+                Ok(due) if due.has_outbox => {
+                    self.note_asleep(due);
+                    continue;
+                }
+                Ok(due) => {
+                    self.known.lock().couriers.remove(key);
+                    return self.note_asleep(due);
+                }
+                Err(_) => {}
             }
             drop(turn);
             sleep(backoff.next_pause()).await;
         }
     }
 
-    /// Empties the outbox of a key, and returns its new times. The caller has the turn.
+    /// Runs [`deliver_unsent`] for a key, and returns its new times. The caller has the turn.
     async fn deliver_all(&self, key: &str) -> Result<DueTimes, SaveError> {
         // The senders that a move has stopped are left to the next holder, unless it is given up.
         while !self.admission().is_open_for(Caller::Other) {
