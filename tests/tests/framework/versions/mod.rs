@@ -1,12 +1,14 @@
 //! Versions of one program that share stored data, or call each other.
 //!
 //! - `stored`: states and reminders. `calls`, `once`: messages between nodes.
+//! - `renames`: `#[was]`, and integers that have become wider.
 //! - `check`: the schema check. `meanings`: changes that fit in form, and could misread data.
 
 mod calls;
 mod check;
 mod meanings;
 mod once;
+mod renames;
 mod stored;
 
 use quorate::MemoryStore;

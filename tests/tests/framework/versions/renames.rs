@@ -1,0 +1,262 @@
+//! A program with new names and wider integers shares its data and its calls with the one before.
+
+use quorate::prelude::*;
+use quorate::testing::SchemaCheck;
+use quorate::{Effect, GaveUp, MemoryStore, StoredState};
+use tokio::time::sleep;
+
+use super::Server;
+
+const MINUTE: Duration = Duration::from_mins(1);
+
+static DOUBLE: Effect<u32, u32> = Effect::new("double");
+
+mod old {
+    use quorate::prelude::*;
+
+    #[message]
+    #[derive(Clone, Debug, PartialEq)]
+    pub(super) enum Stage {
+        Open,
+        Payed { sum: u32 },
+    }
+
+    #[actor]
+    #[derive(Default)]
+    pub(super) struct Desk(#[saved] Vec<Stage>);
+
+    #[actor(name = "shop::Desk")]
+    impl Desk {
+        pub(super) async fn put(&mut self, stage: Stage, cx: &mut Context<Self>) -> Vec<Stage> {
+            self.0.push(stage);
+            cx.save_with_reply(&self.0).await.unwrap();
+            self.0.clone()
+        }
+
+        pub(super) async fn plan(&mut self, cx: &mut Context<Self>) {
+            let reminding = cx.remind("later", |me| me.put(Stage::Open), super::MINUTE);
+            reminding.await.unwrap();
+        }
+    }
+}
+
+#[message]
+#[derive(Clone, Debug, PartialEq)]
+enum Stage {
+    Open,
+    #[was = "Payed"]
+    Paid {
+        #[was = "sum"]
+        cents: u64,
+    },
+}
+
+#[actor]
+#[derive(Default)]
+struct Desk(#[saved] Vec<Stage>);
+
+#[actor(name = "shop::Desk")]
+impl Desk {
+    #[was = "put"]
+    pub async fn add(&mut self, stage: Stage, cx: &mut Context<Self>) -> Vec<Stage> {
+        self.0.push(stage);
+        cx.save_with_reply(&self.0).await.unwrap();
+        self.0.clone()
+    }
+
+    pub async fn plan(&mut self, cx: &mut Context<Self>) {
+        cx.remind("later", |me| me.add(Stage::Open), MINUTE)
+            .await
+            .unwrap();
+    }
+
+    pub async fn double(&mut self, cx: &mut Context<Self>) {
+        cx.run(DOUBLE.with(2).then(Self::r#yield)).await.unwrap();
+    }
+
+    #[was = "doubled"]
+    pub async fn r#yield(&mut self, cents: Result<u32, GaveUp>, cx: &mut Context<Self>) {
+        let cents = cents.unwrap().into();
+        self.add(Stage::Paid { cents }, cx).await;
+    }
+}
+
+#[tokio::test]
+async fn each_version_calls_the_other_and_repeats_its_calls() {
+    let store = MemoryStore::default();
+    let (old_stage, stage) = (old::Stage::Payed { sum: 5 }, Stage::Paid { cents: 5 });
+    let server = Server::start(old::Desk::spec(), &store).await;
+    let desk = server.caller::<Desk>().await;
+    assert_eq!(
+        desk.add(stage.clone()).once("a").await,
+        Ok(vec![stage.clone()])
+    );
+    let too_wide = desk.add(Stage::Paid { cents: 1 << 32 }).await;
+    assert!(
+        matches!(too_wide, Err(CallError::SchemaMismatch { .. })),
+        "{too_wide:?}"
+    );
+    server.system.shutdown().await.unwrap();
+
+    let server = Server::start(Desk::spec(), &store).await;
+    let (old_desk, desk) = (
+        server.caller::<old::Desk>().await,
+        server.caller::<Desk>().await,
+    );
+    assert_eq!(
+        old_desk.put(old_stage.clone()).once("a").await,
+        Ok(vec![old_stage])
+    );
+    assert_eq!(
+        desk.add(stage.clone()).once("a").await,
+        Ok(vec![stage.clone()])
+    );
+    assert_eq!(desk.add(Stage::Open).await, Ok(vec![stage, Stage::Open]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn reminders_survive_an_upgrade_and_the_way_back_until_a_value_is_too_wide() {
+    let (system, store) = (System::new("shop"), MemoryStore::default());
+    let start_old = async || system.spawn(old::Desk::spec().store(store.clone())).await;
+    let start_new = async || {
+        system
+            .spawn(Desk::spec().store(store.clone()))
+            .await
+            .unwrap()
+    };
+
+    let desk = start_old().await.unwrap();
+    desk.plan().await.unwrap();
+    system.terminate(&desk).await;
+    let desk = start_new().await;
+    sleep(2 * MINUTE).await;
+    desk.plan().await.unwrap();
+    system.terminate(&desk).await;
+    let desk = start_old().await.unwrap();
+    sleep(2 * MINUTE).await;
+    assert_eq!(desk.put(old::Stage::Open).await.unwrap().len(), 3);
+    system.terminate(&desk).await;
+
+    let desk = start_new().await;
+    desk.add(Stage::Paid { cents: 1 << 32 }).await.unwrap();
+    system.terminate(&desk).await;
+    let error = start_old().await.unwrap_err().to_string();
+    assert!(error.contains("`::Payed.sum` is too wide"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_renamed_method_gets_the_answers_of_effects() {
+    let system = System::new("shop");
+    system.effect(DOUBLE, async |_, number| Ok(2 * number));
+    let desk = system
+        .spawn(Desk::spec().store(MemoryStore::default()))
+        .await
+        .unwrap();
+    desk.double().await.unwrap();
+    sleep(MINUTE).await;
+    assert_eq!(
+        desk.add(Stage::Open).await.unwrap()[0],
+        Stage::Paid { cents: 4 }
+    );
+}
+
+#[test]
+fn the_check_passes_renames_and_says_what_closes_the_way_back() {
+    let file = SchemaCheck::new().actor::<old::Desk>().compare("").updated;
+    let report = SchemaCheck::new().actor::<Desk>().compare(&file);
+    assert_eq!(report.errors, [""; 0]);
+    assert!(
+        !report.notes.is_empty() && report.notes.iter().all(|it| it.contains("sum` is wider")),
+        "{report}"
+    );
+    let errors = SchemaCheck::new()
+        .actor::<old::Desk>()
+        .compare(&report.updated)
+        .errors;
+    assert!(
+        errors.iter().any(|it| it.contains("keep the wider type")),
+        "{errors:?}"
+    );
+}
+
+#[test]
+fn the_check_knows_the_inputs_of_effects() {
+    let file = SchemaCheck::new().effect(DOUBLE).compare("").updated;
+    assert!(file.contains("effect double u32"), "{file}");
+    for (check, finding) in [
+        (
+            SchemaCheck::new().effect(Effect::<String>::new("double")),
+            "older inputs",
+        ),
+        (
+            SchemaCheck::new().effect(Effect::<u32>::new("twice")),
+            "effects are stuck",
+        ),
+    ] {
+        assert!(check.compare(&file).errors[0].contains(finding));
+    }
+}
+
+/// Reads a value as another type, as an actor reads its state.
+fn read_as<Old: Message, New: Message>(value: &Old) -> Option<New> {
+    let types = quorate::host::StoredTypes::of_children("test", &[New::SCHEMA]);
+    types.adapt(StoredState::of(value)).ok()?.read()?.ok()
+}
+
+#[test]
+fn an_integer_keeps_its_value_or_is_refused() {
+    assert_eq!(read_as(&-2_i8), Some(-2_i128));
+    assert_eq!(read_as(&u32::MAX), Some(i64::from(u32::MAX)));
+    assert_eq!(read_as(&vec![1_u8, 255]), Some(vec![1_u16, 255]));
+    assert_eq!(read_as(&-128_i64), Some(i8::MIN));
+    assert_eq!(read_as::<_, i8>(&128_i64), None);
+    assert_eq!(read_as::<_, u32>(&-1_i64), None);
+    assert_eq!(read_as::<_, u64>(&u128::MAX), None);
+    assert_eq!(read_as::<_, u64>(&1_i32), None);
+    assert_eq!(read_as::<_, i32>(&1_u32), None);
+}
+
+#[message]
+struct Euros {
+    price: u32,
+    note: Option<String>,
+}
+
+#[message]
+#[derive(Default)]
+struct Cents {
+    price: u64,
+}
+
+impl From<Euros> for Cents {
+    fn from(euros: Euros) -> Self {
+        let price = 100 * u64::from(euros.price);
+        Self { price }
+    }
+}
+
+#[actor]
+#[derive(Default)]
+struct Till(#[saved(from = Euros)] Cents);
+
+#[actor]
+impl Till {
+    pub fn cents(&self) -> u64 {
+        self.0.price
+    }
+}
+
+#[tokio::test]
+async fn a_wider_integer_does_not_skip_a_from() {
+    #[message]
+    struct FirstEuros {
+        price: u32,
+    }
+    let store = MemoryStore::default();
+    let first = StoredState::of(&FirstEuros { price: 2 });
+    quorate::StateStore::save(&store, Some(first))
+        .await
+        .unwrap();
+    let till = System::new("shop").spawn(Till::spec().store(store)).await;
+    assert_eq!(till.unwrap().cents().await, Ok(200));
+}
