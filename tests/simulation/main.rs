@@ -7,6 +7,7 @@
 //! - `bank`: the same for tables and durable sends.
 //! - `backups`: the same for backups and restores.
 //! - `handlers`: the same for methods that fail in each possible way.
+//! - `effects`: the same for work outside of the cluster, and its answers.
 //! - `disks`: damaged and failing disks, and the repair of a node.
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `overload`: more calls than a node can answer.
@@ -24,6 +25,7 @@ mod bank;
 mod clocks;
 mod couriers;
 mod disks;
+mod effects;
 mod handlers;
 mod history;
 mod journal;

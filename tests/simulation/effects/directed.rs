@@ -1,0 +1,201 @@
+//! Effects at a distance, across restarts and restores, and in the hands of an operator.
+
+use quorate::GaveUp;
+use quorate::host::ActorMutation;
+use quorate::testing::{Simulation, SimulationError};
+use quorate_regions::cli::Exit;
+use quorate_regions::prelude::*;
+use quorate_regions::testing::{TestCluster, TestNode};
+use tokio::time::{Instant, sleep};
+
+use super::customer::{Customer, Purchase};
+use super::outside::{self, IS_AWAY, OUTSIDE};
+use super::{CUSTOMERS, PAY, with_keys};
+use crate::planted::is_found;
+use crate::sweeps::{REGIONS, run_command};
+use crate::{Outcome, observer};
+
+const MS: Duration = Duration::from_millis(1);
+const SECOND: Duration = Duration::from_secs(1);
+
+fn run(scenario: impl AsyncFn() -> Outcome + Sync) {
+    Simulation::new().replays(0).run(async || {
+        scenario().await?;
+        Ok(observer::check()?)
+    });
+}
+
+async fn one_node(
+    program: fn(ClusterBuilder) -> ClusterBuilder,
+) -> Result<TestCluster, SimulationError> {
+    observer::watch_panics();
+    let cluster = TestCluster::start(&[("east", 1)], program).await?;
+    cluster.settle().await?;
+    Ok(cluster)
+}
+
+fn ann(node: &TestNode) -> ActorRef<Customer> {
+    node.keyed(CUSTOMERS).get("ann")
+}
+
+async fn buy(node: &TestNode, id: u32) -> Outcome {
+    Ok(ann(node).buy(Purchase { id, customer: 0 }).await??)
+}
+
+async fn answers(node: &TestNode) -> Result<Vec<Result<u32, GaveUp>>, SimulationError> {
+    Ok(ann(node).books().await?.answers.into_values().collect())
+}
+
+fn attempts() -> Vec<Instant> {
+    OUTSIDE.with_borrow(|it| it.attempts.clone())
+}
+
+async fn command(node: &TestNode, words: &str) -> String {
+    let (exit, output) = run_command(node, words).await;
+    assert_eq!(exit, Exit::Well, "{words}: {output}");
+    output
+}
+
+async fn problems(node: &TestNode) -> Vec<String> {
+    node.cluster().status().await.expect("it runs").problems()
+}
+
+#[test]
+fn an_effect_begins_one_round_trip_after_its_save() {
+    run(async || {
+        let [a, b, c] = REGIONS;
+        let cluster = TestCluster::start_apart(
+            &REGIONS.map(|it| (it, 1)),
+            &[(a, b, 60 * MS), (a, c, 90 * MS), (b, c, 150 * MS)],
+            |config| config.set("singletons.customers.home", vec![a]),
+            with_keys,
+        )
+        .await?;
+        cluster.settle().await?;
+        let node = cluster.node(a, 0);
+        answers(node).await?;
+        let saved_at = Instant::now();
+        buy(node, 1).await?;
+        sleep(SECOND).await;
+        let delay = attempts()[0] - saved_at;
+        assert!((60 * MS..=72 * MS).contains(&delay), "{delay:?}");
+        assert_eq!(answers(node).await?, [Ok(1)]);
+        Ok(())
+    });
+}
+
+#[test]
+fn an_effect_runs_after_all_nodes_were_down_and_its_answer_starts_the_actor() {
+    run(async || {
+        let cluster = one_node(with_keys).await?;
+        let node = cluster.node("east", 0);
+        IS_AWAY.set(true);
+        buy(node, 1).await?;
+        node.kill().await;
+        IS_AWAY.set(false);
+        node.restart().await?;
+        sleep(30 * SECOND).await;
+        let state = command(node, "state customers ann").await;
+        assert!(
+            state.contains(r#""Ok": 1"#) || state.contains(r#""Ok":1"#),
+            "{state}"
+        );
+        Ok(())
+    });
+}
+
+/// The actor ends after each call, much sooner than an attempt.
+async fn short_lives() -> Outcome {
+    let cluster = one_node(|node| {
+        with_keys(node).effect(PAY, async |attempt, purchase| {
+            let paid = outside::pay(attempt, purchase).await;
+            sleep(2 * SECOND).await;
+            paid
+        })
+    });
+    let cluster = cluster.await?;
+    let node = cluster.node("east", 0);
+    buy(node, 1).await?;
+    for _ in 0..20 {
+        ann(node).leave().await?;
+        sleep(300 * MS).await;
+    }
+    assert_eq!(attempts().len(), 1, "the effect was repeated");
+    assert_eq!(answers(node).await?, [Ok(1)]);
+    Ok(())
+}
+
+#[test]
+fn an_attempt_outlives_the_instances_of_its_actor() {
+    run(short_lives);
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_attempt_for_each_instance() {
+    is_found(
+        ActorMutation::RepeatsAtEachStart,
+        short_lives,
+        "was repeated",
+    );
+}
+
+#[test]
+fn the_status_names_a_stuck_effect_and_an_operator_retries_or_drops_it() {
+    run(async || {
+        let cluster = one_node(with_keys).await?;
+        let node = cluster.node("east", 0);
+        IS_AWAY.set(true);
+        buy(node, 1).await?;
+        sleep(300 * SECOND).await;
+        let [problem] = problems(node).await.try_into().expect("one problem");
+        for part in [
+            "\"ann\"",
+            "keeps an effect",
+            "`pay`",
+            "the provider is away",
+        ] {
+            assert!(problem.contains(part), "{problem}");
+        }
+
+        let before = attempts().len();
+        let listed = command(node, "messages customers --method pay --retry").await;
+        assert!(
+            listed.contains("effect:pay") && listed.contains("\"id\":1"),
+            "{listed}"
+        );
+        sleep(100 * MS).await;
+        assert_eq!(attempts().len(), before + 1);
+
+        command(node, "messages customers --to effect:pay --drop --yes").await;
+        sleep(30 * SECOND).await;
+        let [answer] = answers(node).await?.try_into().expect("one answer");
+        assert!(answer.is_err_and(|it| it.may_have_happened() && it.reason().contains("operator")));
+        assert_eq!(problems(node).await, [""; 0]);
+        Ok(())
+    });
+}
+
+#[test]
+fn an_effect_in_a_backup_runs_with_its_key_once_it_is_restored() {
+    run(async || {
+        let cluster = one_node(with_keys).await?;
+        let node = cluster.node("east", 0);
+        let file = node.config_file().with_file_name("backup.jsonl");
+        IS_AWAY.set(true);
+        buy(node, 1).await?;
+        command(node, &format!("backup {}", file.display())).await;
+        command(node, "messages customers --drop --yes").await;
+        node.keyed(CUSTOMERS).forget("ann").await?;
+        IS_AWAY.set(false);
+        let restore = format!(
+            "restore {0} --all --replace --prune --undo {0}.undo",
+            file.display()
+        );
+        command(node, &restore).await;
+        sleep(60 * SECOND).await;
+        // The provider has seen the key before the backup, and objects to a second one.
+        assert_eq!(answers(node).await?, [Ok(1)]);
+        Ok(())
+    });
+}
