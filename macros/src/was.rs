@@ -37,7 +37,7 @@ pub(crate) fn check(items: &[(&[Attribute], String)], problems: &mut Problems) {
             continue;
         };
         let collides = |(other, (other_attrs, own)): (usize, &(&[Attribute], String))| {
-            // Of two marks with one name, only the later one is reported.
+            // Only the later of two marks with one name is reported.
             let is_compared = other < index || !other_attrs.iter().any(is_mark);
             is_compared
                 && !(has_cfg(attrs) && has_cfg(other_attrs))

@@ -98,9 +98,9 @@ pub fn refuse_as_busy<T: Send + 'static>(mut reply: ReplyPort<T>) {
     reply.refuse(Refusal::Busy);
 }
 
-/// Delivers the outbox in a store. Completes when it is empty, or when the record has got a reminder
-/// with the answer of an effect. No actor may use the store until the future is dropped. A save may
-/// be in doubt then.
+/// Delivers the outbox in a store. Completes when it is empty, or when the record has got a
+/// reminder with the answer of an effect. No actor may use the store until the future is dropped. A
+/// save may be in doubt then.
 ///
 /// # Errors
 /// The store has failed. The messages stay.

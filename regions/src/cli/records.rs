@@ -169,9 +169,10 @@ pub(super) fn message_line(it: &ShownMessage) -> String {
         key => format!("{} {key:?}", it.receiver),
     };
     let (number, method, since) = (&it.number, &it.method, time(it.saved_at));
-    let head = printable(&match it.receiver.starts_with(EFFECT_RECEIVER) {
-        true => format!("unsent {number}: {to} since {since}"),
-        false => format!("unsent {number}: {method} of {to} since {since}"),
+    let head = printable(&if it.receiver.starts_with(EFFECT_RECEIVER) {
+        format!("unsent {number}: {to} since {since}")
+    } else {
+        format!("unsent {number}: {method} of {to} since {since}")
     });
     format!("{head}: {}", value(it.arguments.as_deref()))
 }

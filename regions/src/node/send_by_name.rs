@@ -6,8 +6,8 @@ use super::InCluster as _;
 
 /// Gives a [`Saving`] methods that [send](Saving::send) to an actor by its name.
 ///
-/// `cx.save(..)` borrows the context, so the same chain cannot call `cx.keyed(..)`. For a place or a
-/// child, take the ref before the save.
+/// `cx.save(..)` borrows the context, so the same chain cannot call `cx.keyed(..)`. For a place or
+/// a child, take the ref before the save.
 ///
 /// ```
 /// use quorate_regions::prelude::*;

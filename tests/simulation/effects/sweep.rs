@@ -131,9 +131,10 @@ impl Market {
         let program = move |node: ClusterBuilder| {
             let spec = || Customer::spec().restart(Restart::Permanent);
             let node = node.singleton(FIRST, spec());
-            match has_children {
-                true => with_effects(node).supervisor(CHILDREN, move |_, ()| spec()),
-                false => with_keys(node),
+            if has_children {
+                with_effects(node).supervisor(CHILDREN, move |_, ()| spec())
+            } else {
+                with_keys(node)
             }
         };
         let regions: Vec<_> = REGIONS.into_iter().zip(sizes.iter().copied()).collect();
@@ -176,9 +177,10 @@ impl Market {
             },
             self.customer(number).await,
         );
-        let bought = match is_plain {
-            true => customer.buy(purchase).once(id.to_string()).await,
-            false => customer.buy_pipelined(purchase).once(id.to_string()).await,
+        let bought = if is_plain {
+            customer.buy(purchase).once(id.to_string()).await
+        } else {
+            customer.buy_pipelined(purchase).once(id.to_string()).await
         };
         (self.confirmed.borrow_mut()).extend((bought == Ok(Ok(()))).then_some(purchase));
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::actor::durable::pipeline::{Effect, Pipeline};
+use crate::actor::durable::pipeline::{GatedEffect, Pipeline};
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::open_work::OpenWork;
@@ -67,7 +67,7 @@ struct PortExt<T> {
 struct PortGate<T> {
     pipeline: Arc<Pipeline>,
     /// Makes the effect of a reply. That needs `T: Send`, which [`ReplyPort::send`] lacks.
-    effect: fn(PortExt<T>, T) -> Effect,
+    effect: fn(PortExt<T>, T) -> GatedEffect,
     /// Whether the reply is an `Err` that the method has returned.
     is_returned_error: bool,
 }
@@ -271,8 +271,8 @@ impl<T> PortExt<T> {
 }
 
 impl<T: Send + 'static> PortExt<T> {
-    fn into_effect(self, reply: T) -> Effect {
-        Effect::Answer(Box::new(|released| match released {
+    fn into_effect(self, reply: T) -> GatedEffect {
+        GatedEffect::Answer(Box::new(|released| match released {
             Ok(()) => self.send(reply),
             Err(error) => self.caller.fail(Failure::Lost(error)),
         }))

@@ -43,9 +43,10 @@ impl Integer {
 
     /// Returns a number in two's complement. No conversion has both a `u128` and a negative number.
     fn read(self, input: Input<'_>, at: usize) -> Result<u128, Mismatch> {
-        match self.is_signed {
-            true => input.signed(at, self.size).map(i128::cast_unsigned),
-            false => input.unsigned(at, self.size),
+        if self.is_signed {
+            input.signed(at, self.size).map(i128::cast_unsigned)
+        } else {
+            input.unsigned(at, self.size)
         }
     }
 }

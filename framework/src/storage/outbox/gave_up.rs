@@ -69,9 +69,10 @@ impl GaveUp {
 impl fmt::Display for GaveUp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { key, reason, .. } = self;
-        let fate = match self.may_have_happened {
-            true => "may have happened",
-            false => "has not happened",
+        let fate = if self.may_have_happened {
+            "may have happened"
+        } else {
+            "has not happened"
         };
         write!(f, "the effect {key:?} was given up, and {fate}: {reason}")
     }

@@ -17,7 +17,7 @@ const ANSWER_NAME: &str = "quorate.answer.";
 /// The most answers in a record, and the size from which it takes no further one.
 const ANSWERS_MAX: usize = 256;
 const ANSWER_BYTES_MAX: usize = 64 << 10;
-/// The sequence numbers that belong to one millisecond. All numbers fit into an `f64`.
+/// The sequence numbers that belong to one millisecond. All numbers fit into JSON.
 const SEQUENCES_PER_MILLI: u64 = 1_000;
 
 /// The numbers that a record keeps for its effects. A 0 stands for none.
@@ -90,7 +90,9 @@ impl Contents {
         if answers().count() >= ANSWERS_MAX || bytes >= ANSWER_BYTES_MAX {
             return false;
         }
-        let name = format!("{ANSWER_NAME}{}.{number}", effect.message.method);
+        // Two lives of an outbox may have the same numbers.
+        let (kind, life) = (&effect.message.method, effect.mark.life as u64);
+        let name = format!("{ANSWER_NAME}{kind}.{number}.{life:x}");
         let message = SavedMessage {
             method: method.to_owned(),
             arguments: answer.clone(),

@@ -52,7 +52,7 @@ async fn an_old_node_leaves_no_work_to_a_node_of_weight_0() {
     let _lock = lock("bank");
     let ([old, new], dir) = (programs(), tempfile::tempdir().expect("a directory"));
     let regions = ["r0"; NODES];
-    let weighted = |number, weight: u16| {
+    let weighted = |number, weight: i64| {
         let configure = |config: ConfigBuilder| config.set("node.weight", weight);
         Node::with_config(dir.path(), regions, number, &new, configure)
     };

@@ -68,7 +68,7 @@ fn readings_of(meter: u32, batches: &[Vec<Reading>]) -> Vec<u32> {
 async fn batches_have_the_effects_of_several_actors_in_the_order_of_each() {
     let batches = feed(|_| Ok(())).await;
     for meter in 0..4 {
-        assert_eq!(readings_of(meter, &batches), Vec::from_iter(1..=100));
+        assert_eq!(readings_of(meter, &batches), (1..=100).collect::<Vec<_>>());
     }
     assert!(batches.len() < 20 && batches.iter().all(|it| it.len() <= 50));
     assert!(batches.iter().any(|it| it[0].0 != it[it.len() - 1].0));
@@ -76,27 +76,33 @@ async fn batches_have_the_effects_of_several_actors_in_the_order_of_each() {
 
 #[tokio::test(start_paused = true)]
 async fn a_bad_item_holds_up_only_the_later_items_of_its_actor() {
-    let batches = feed(|it| match it.contains(&(1, 30)) {
-        true => Err("the item is not valid".into()),
-        false => Ok(()),
+    let batches = feed(|it| {
+        if it.contains(&(1, 30)) {
+            Err("the item is not valid".into())
+        } else {
+            Ok(())
+        }
     });
     let batches = batches.await;
     for (meter, last) in [(0, 100), (1, 29), (2, 100), (3, 100)] {
-        assert_eq!(readings_of(meter, &batches), Vec::from_iter(1..=last));
+        assert_eq!(readings_of(meter, &batches), (1..=last).collect::<Vec<_>>());
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_permanent_error_of_a_batch_gives_up_only_its_bad_item() {
-    let batches = feed(|it| match it.contains(&(1, 30)) {
-        true => Err(EffectError::permanent("the item is not valid")),
-        false => Ok(()),
+    let batches = feed(|it| {
+        if it.contains(&(1, 30)) {
+            Err(EffectError::permanent("the item is not valid"))
+        } else {
+            Ok(())
+        }
     });
     let batches = batches.await;
     assert_eq!(batches.concat().len(), 399);
     assert_eq!(
         readings_of(1, &batches),
-        Vec::from_iter((1..30).chain(31..=100))
+        (1..30).chain(31..=100).collect::<Vec<_>>()
     );
 }
 

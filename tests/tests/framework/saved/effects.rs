@@ -186,7 +186,7 @@ async fn each_effect_has_a_uuid_unless_its_actor_chooses_a_key() {
     shop.buy(Kind::Pay, 1).await;
     assert_eq!(shop.till.buy_with_key("order-1".into()).await, Ok(Ok(())));
     assert_eq!(shop.answers_after(3).await.len(), 2);
-    let keys = Vec::from_iter(shop.keys());
+    let keys = shop.keys().into_iter().collect::<Vec<_>>();
     assert_eq!(keys[2], "order-1");
     for key in &keys[..2] {
         let lengths: Vec<_> = key.split('-').map(str::len).collect();
@@ -287,7 +287,7 @@ async fn more_answers_than_a_record_holds_wait_for_a_failing_method_and_come_onc
     let answers = shop.answers_after(7_200).await.into_iter();
     let mut answers: Vec<_> = answers.map(Result::unwrap).collect();
     answers.sort_unstable();
-    assert_eq!(answers, Vec::from_iter(0..1_500));
+    assert_eq!(answers, (0..1_500).collect::<Vec<_>>());
 }
 
 #[tokio::test(start_paused = true)]

@@ -21,6 +21,9 @@ pub(super) type Inputs = Vec<(EffectAttempt, Body)>;
 /// A running attempt. It returns the arguments for the method that takes the answer.
 type Running = BoxFuture<'static, Result<StoredState, EffectError>>;
 
+/// Decodes the inputs of an attempt, and calls the user's function.
+type Begin = dyn Fn(&System, Inputs) -> Result<Running, EffectError> + Send + Sync;
+
 /// The types of a kind's input and output.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct EffectTypes(TypeId);
@@ -33,7 +36,7 @@ pub struct EffectFunction {
     pub(super) concurrency: usize,
     /// The most effects in one attempt.
     pub(super) batch_max: usize,
-    pub(super) call: Box<dyn Fn(&System, Inputs) -> Result<Running, EffectError> + Send + Sync>,
+    pub(super) call: Box<Begin>,
 }
 
 impl System {

@@ -1,4 +1,4 @@
-//! [`Effect`]: work outside of the program that an actor saves with its state, and that must happen.
+//! [`Effect`]: work outside of the program, which an actor saves with its state.
 //!
 //! ```text
 //! saving     an effect as a part of a save
@@ -45,7 +45,9 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 ///   has moved to another node.
 /// - **Its answer changes the actor's saved state once**, if it has a [method](EffectRun::then).
 ///
-/// The manual has [the details](https://github.com/quorate/quorate/blob/main/docs/how-to/effects.md).
+/// The manual has [the details][page].
+///
+/// [page]: https://github.com/quorate/quorate/blob/main/docs/how-to/effects.md
 ///
 /// # Examples
 ///

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tracing::{Instrument, Span};
 
-use super::effects::{CastTarget, Effect};
+use super::effects::{CastTarget, GatedEffect};
 use super::gate::HELD_MAX;
 use super::{Pipeline, running};
 use crate::actor::Actor;
@@ -75,7 +75,7 @@ fn hold_sending(
 ) {
     let unsent = UnsentCast(actor, None);
     let sending = async move { unsent.end(sending.await) }.instrument(Span::current());
-    pipeline.hold(Effect::Cast(target, Box::pin(sending)), false);
+    pipeline.hold(GatedEffect::Cast(target, Box::pin(sending)), false);
 }
 
 /// A held cast without its receiver and its message.

@@ -16,7 +16,7 @@ use crate::header::panics;
 pub(crate) type Sending = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// An effect that waits for saves.
-pub(crate) enum Effect {
+pub(crate) enum GatedEffect {
     /// Takes `Ok` at the release, or the reason why the effect is dropped. It never waits.
     Answer(Box<dyn FnOnce(Result<(), CallError>) + Send>),
     /// A cast, or the turn of a task, behind the earlier casts to the same actor.
@@ -34,12 +34,12 @@ impl CastTarget {
 }
 
 /// Tells the callers of dropped effects.
-pub(super) fn fail((effects, error): Dropped<Effect>) {
+pub(super) fn fail((effects, error): Dropped<GatedEffect>) {
     for effect in effects {
         // The drop of a user's value may panic, and the other callers still need their errors.
         drop(panics::caught(|| match effect {
-            Effect::Answer(answer) => answer(Err(error.clone())),
-            Effect::Cast(_, sending) => drop(sending),
+            GatedEffect::Answer(answer) => answer(Err(error.clone())),
+            GatedEffect::Cast(_, sending) => drop(sending),
         }));
     }
 }
@@ -50,7 +50,7 @@ pub(crate) fn permission() -> impl Future<Output = Result<(), CallError>> + Send
     let held = running().map(|pipeline| {
         let (grant, granted) = oneshot::channel();
         pipeline.hold(
-            Effect::Answer(Box::new(|result| drop(grant.send(result)))),
+            GatedEffect::Answer(Box::new(|result| drop(grant.send(result)))),
             false,
         );
         granted
@@ -70,7 +70,7 @@ pub(crate) fn permission_to_send<A: Actor>(
     let turn = running().map(|pipeline| {
         let (ahead, passed) = oneshot::channel::<()>();
         pipeline.hold(
-            Effect::Cast(CastTarget::of(to), Box::pin(async { drop(ahead) })),
+            GatedEffect::Cast(CastTarget::of(to), Box::pin(async { drop(ahead) })),
             false,
         );
         passed

@@ -26,7 +26,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 pub(crate) use self::casts::{hold_cast, hold_message};
-pub(crate) use self::effects::{Effect, permission, permission_to_send};
+pub(crate) use self::effects::{GatedEffect, permission, permission_to_send};
 use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::GateWriter;
@@ -35,7 +35,7 @@ use crate::id::ActorId;
 use crate::runtime::lock::Mutex;
 use crate::storage::{SaveError, SaveGate, UnwrittenRecord};
 
-type ActorGate = Gate<UnwrittenRecord, Effect>;
+type ActorGate = Gate<UnwrittenRecord, GatedEffect>;
 
 /// The gate of an actor, with the means to wait for it.
 pub(crate) struct Pipeline {
@@ -90,7 +90,7 @@ impl Pipeline {
     }
 
     /// See [`Gate::hold`].
-    pub(crate) fn hold(&self, effect: Effect, is_returned_error: bool) {
+    pub(crate) fn hold(&self, effect: GatedEffect, is_returned_error: bool) {
         let held = self.gate.lock().hold(effect, is_returned_error);
         match held {
             Ok(()) => self.work.notify_one(),
@@ -103,7 +103,7 @@ impl Pipeline {
         self.fail(|gate| gate.fail_method(error));
     }
 
-    fn fail(&self, change: impl FnOnce(&mut ActorGate) -> Dropped<Effect>) {
+    fn fail(&self, change: impl FnOnce(&mut ActorGate) -> Dropped<GatedEffect>) {
         let dropped = change(&mut self.gate.lock());
         effects::fail(dropped);
         self.progress.notify_waiters();

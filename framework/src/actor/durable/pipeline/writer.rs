@@ -12,7 +12,7 @@ use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tracing::Instrument;
 
 use super::Pipeline;
-use super::effects::{CastTarget, Effect, Sending};
+use super::effects::{CastTarget, GatedEffect, Sending};
 use crate::actor::durable::log_not_saved;
 use crate::actor::request::CallError;
 use crate::header::current::Current;
@@ -157,8 +157,8 @@ impl Writing {
         for effect in released {
             match effect {
                 // A panic of a hand-written encoder loses only its own reply.
-                Effect::Answer(answer) => drop(panics::caught(|| answer(Ok(())))),
-                Effect::Cast(to, cast) => {
+                GatedEffect::Answer(answer) => drop(panics::caught(|| answer(Ok(())))),
+                GatedEffect::Cast(to, cast) => {
                     left -= usize::from(lanes.send(to, cast, task).is_pending());
                 }
             }
