@@ -1,7 +1,7 @@
 //! The [deliberate faults](crate::runtime::planted) of this crate.
 
 /// A fault that breaks one rule of `docs/internals/tables.md`, `durable-sends.md`, `effects.md`,
-/// `backup.md` or `admission.md`, or one of `docs/concepts/failing-methods.md`.
+/// `indexes.md`, `backup.md` or `admission.md`, or one of `docs/concepts/failing-methods.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 pub enum ActorMutation {
@@ -65,6 +65,12 @@ pub enum ActorMutation {
     NumbersByClock,
     /// An answer comes to the state that a key has after `forget` (F7).
     AnswersForgotten,
+    /// A pass over a table ends without regard to the entries that were put behind it (T12).
+    SweepMissesPuts,
+    /// Each write of the removal of a range counts as the effect of its message (T13).
+    RemovalHasReceipt,
+    /// A change of the indexes is lost with the courier that had it (X2).
+    ForgetsIndexChange,
     /// A node refuses no call, and lets none wait for its turn (A1, A4).
     AdmitsAll,
 }

@@ -46,7 +46,7 @@
 //! Redirector           held casts, early and refused calls, absent actors, refs that move along
 //! Saving               the system of its actor
 //! SchemaCheck          the stored types of a program
-//! StateStore           rows, wake-ups, the hold of a restore, the status of the outbox
+//! StateStore           rows, indexes, wake-ups, the hold of a restore, the status of the outbox
 //! StoredState          the facts of a record, and its reduced forms
 //! System               the owning cluster; the resolvers of names, keys and marks; the methods
 //!                      that it has refused; the end of actors whose leases have expired;
@@ -55,6 +55,7 @@
 //! WallClock            the time that has surely passed, and that of a take-over
 //! ```
 
+mod index_rows;
 mod work;
 
 // Actors that run, and the refs to them.
@@ -80,6 +81,12 @@ pub use crate::admission::{AdmissionQueue, RetryBudget, SlotKind, StoreSlot};
 pub use crate::storage::{
     ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId,
 };
+
+// Indexes.
+pub use self::index_rows::{
+    BorrowedKey, decode_key, decode_value, encode_key, encode_value, index_types, row_schema,
+};
+pub use crate::storage::StateIndexes;
 
 // Effects.
 pub use crate::actor::durable::EffectFunction;

@@ -55,7 +55,7 @@ pub trait WallClock: Send + Sync + 'static {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ClockReading {
     /// The time that has surely passed. Only this one may decide that something has expired.
-    pub(super) passed: u64,
+    pub(crate) passed: u64,
     /// The latest time that it may be. A lifetime or a delay that must not end early begins here.
     pub(super) latest: u64,
 }
@@ -65,7 +65,7 @@ impl ClockReading {
         Self::new(clock, clock.now().await)
     }
 
-    pub(super) fn at_once(clock: &dyn WallClock) -> Self {
+    pub(crate) fn at_once(clock: &dyn WallClock) -> Self {
         Self::new(clock, clock.now_at_once())
     }
 

@@ -42,7 +42,7 @@ mod unattended;
 
 pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
 pub use self::clock::{ClockFuture, WallClock};
-pub(crate) use self::clock::{millis, millis_of, time_of};
+pub(crate) use self::clock::{ClockReading, millis, millis_of, time_of};
 pub(crate) use self::entries::{
     ActorEntries, EntryChange, PAGE_ROWS_MAX, SaveGate, UnwrittenRecord,
 };
@@ -68,10 +68,10 @@ pub use self::stored::StoredState;
 pub(crate) use self::stored::archive_of;
 pub use self::stores::{
     FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,
-    SpaceId, StateStore, Storing,
+    SpaceId, StateIndexes, StateStore, Storing,
 };
 pub use self::tables::TableKey;
-pub(crate) use self::tables::{StoredTable, sealed, value_head};
+pub(crate) use self::tables::{EntryExpiry, StoredTable, Sweep, expiry_of, sealed, value_head};
 pub(crate) use self::types::UsedTables;
 pub use self::types::{Readability, StoredTypes};
 pub(crate) use self::unattended::empty_outbox;

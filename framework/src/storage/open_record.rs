@@ -6,10 +6,11 @@ use super::clock::{ClockReading, millis_of};
 use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
 use super::record::{KeyReceipt, risk};
 use super::{
-    Change, Contents, Courier, Reminder, RestoreHold, SaveError, SaveGate, SpaceId, StateStore,
-    StoredState, Storing,
+    Change, Contents, Courier, EntryChange, Reminder, RestoreHold, SaveError, SaveGate, SpaceId,
+    StateStore, StoredState, Storing,
 };
 use crate::header::exit::ExitReason;
+use crate::mutations::ActorMutation;
 
 /// The greatest number of reminders of one actor. Each save writes all of them.
 pub const REMINDERS_MAX: usize = 1_024;
@@ -65,6 +66,13 @@ impl OpenRecord {
                 .await
                 .map_err(ExitReason::error)?;
             let now = millis_of(self.store.clock().now_at_once());
+            // An outbox without messages is left from an index, which this program may lack.
+            if spaces.outbox().is_some()
+                && (self.store.indexes().is_some() || unsent.is_empty())
+                && !ActorMutation::ForgetsIndexChange.is_planted()
+            {
+                entries.outbox.note_index_change(0);
+            }
             entries.outbox.load(unsent, now, self.courier.as_ref());
             self.start(entries);
         }
@@ -131,9 +139,12 @@ impl OpenRecord {
     /// Returns the contents after these changes, and whether those add a value to the tail.
     fn apply(
         &mut self,
-        changes: Vec<Change>,
+        mut changes: Vec<Change>,
         serving: Option<u64>,
     ) -> impl Future<Output = Result<(Contents, bool), SaveError>> + use<> {
+        if self.changes_indexes(&changes) {
+            changes.insert(1, Change::Entry(EntryChange::Indexes));
+        }
         let keeps_state = !matches!(changes.first(), Some(Change::State(_) | Change::Forget));
         let mut next = Contents {
             state: self.saved.state.as_ref().filter(|_| keeps_state).cloned(),
@@ -182,6 +193,15 @@ impl OpenRecord {
         }
     }
 
+    fn changes_indexes(&self, changes: &[Change]) -> bool {
+        let new = match changes.first() {
+            Some(Change::State(state)) => Some(state),
+            Some(Change::Forget) => None,
+            _ => return false,
+        };
+        (self.store.indexes()).is_some_and(|it| it.differ(self.state(), new))
+    }
+
     /// Returns whether the idempotency keys are entries after these changes (T9).
     fn moves_receipts(&self, changes: &[Change]) -> bool {
         let new = changes.iter().filter_map(|change| match change {
@@ -205,6 +225,8 @@ impl OpenRecord {
     pub(crate) fn note_failed_save(&mut self, had_entries: bool) {
         let spaces = &self.saved.extras.spaces;
         self.needs_load |= had_entries || spaces.expiring(0).count() < spaces.0.len();
+        // The indexes may show the state of that save, with which no later one would be compared.
+        self.needs_load |= self.store.indexes().is_some();
         if let Some(entries) = self.entries() {
             entries.discard_after(self.saved.number);
         }
@@ -233,7 +255,8 @@ impl OpenRecord {
             if let Some(courier) = courier {
                 tokio::join!(
                     shared.write_back(&*clock),
-                    courier.run(&shared.outbox, &*store)
+                    courier.run(&shared.outbox, &*store),
+                    shared.outbox.update_indexes(&*store)
                 );
             } else if !is_shared {
                 shared.write_back(&*clock).await;

@@ -70,6 +70,10 @@ impl Durable {
     /// Writes these changes with the receipt of the running method, or collects them in its gate.
     pub(super) fn write(&mut self, mut changes: Vec<Change>) -> Storing<Contents> {
         changes.extend(self.receipts.receipt());
+        self.write_without_receipt(changes)
+    }
+
+    pub(super) fn write_without_receipt(&mut self, changes: Vec<Change>) -> Storing<Contents> {
         self.feeds.collect(&changes);
         let gate = pipeline::running().map(|it| it as _);
         self.record.write(changes, self.reminders.serving(), gate)

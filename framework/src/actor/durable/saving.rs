@@ -43,6 +43,8 @@ struct Write {
     is_of_actor: bool,
     /// Whether the changes wait for the reply of a call with a key.
     waits_for_reply: bool,
+    /// Whether the message must come again if no other write follows this one (T13).
+    is_repeatable: bool,
     /// The size of the entries and messages so far; `None` without any.
     entry_bytes: Option<usize>,
 }
@@ -152,6 +154,7 @@ impl Write {
             progress: Progress::Collecting(Ok(changes)),
             is_of_actor: false,
             waits_for_reply: false,
+            is_repeatable: false,
             entry_bytes: None,
         }
     }
@@ -221,6 +224,8 @@ impl Write {
             }
             self.progress = Progress::Writing(if is_staged {
                 durable.stage(changes)
+            } else if self.is_repeatable && durable.turn().facts.save.is_none() {
+                durable.write_without_receipt(changes)
             } else {
                 durable.write(changes)
             });
@@ -285,6 +290,14 @@ impl AnyContext<'_> {
     /// Makes a write of the framework's own, as a [`Saving`] does.
     pub(crate) async fn write(&mut self, changes: Vec<Change>) -> Result<(), SaveError> {
         self.finish(Write::new(changes)).await
+    }
+
+    /// Writes changes of entries that do no harm if the method makes them again.
+    pub(super) async fn write_repeatable(&mut self, changes: Vec<Change>) -> Result<(), SaveError> {
+        let mut write = Write::new(changes);
+        write.entry_bytes = Some(0);
+        write.is_repeatable = !ActorMutation::RemovalHasReceipt.is_planted();
+        self.finish(write).await
     }
 
     pub(super) async fn save_deliveries(&mut self) -> Result<(), SaveError> {

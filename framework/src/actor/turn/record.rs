@@ -88,8 +88,8 @@ impl TurnRecord {
         self.has_failed_read.store(true, Ordering::Relaxed);
     }
 
-    /// Notes that no method has run, because this program cannot read the message.
-    pub(crate) fn note_unreadable(&mut self, why: String) {
+    /// Notes the failure of a turn without a method, as of a message that cannot be read.
+    pub(crate) fn note_error(&mut self, why: String) {
         (self.facts.result, self.error) = (MethodResult::Error, Some(why));
     }
 

@@ -6,6 +6,7 @@
 //! table ACTOR.TABLE TYPE
 //! keys ACTOR.TABLE TYPE
 //! effect NAME TYPE
+//! index NAME.INDEX#VERSION TYPE
 //! name NAME TYPE
 //! instance ACTOR#COUNT TYPE
 //! method ACTOR.METHOD ARGUMENTS REPLY
@@ -67,7 +68,8 @@ impl SchemaLine {
         let words: Vec<_> = text.split_ascii_whitespace().collect();
         let (kind, name, stored, reply) = match words[..] {
             [
-                kind @ ("state" | "children" | "table" | "keys" | "effect" | "name" | "instance"),
+                kind @ ("state" | "children" | "table" | "keys" | "effect" | "index" | "name"
+                | "instance"),
                 name,
                 stored,
             ] => (kind, name, stored, None),

@@ -6,11 +6,10 @@ use bytes::Bytes;
 
 use super::spaces::{Space, SpaceKind};
 use super::{ActorEntries, KnownEntries};
-use crate::id::random;
 use crate::mutations::ActorMutation;
 use crate::storage::clock::ClockReading;
-use crate::storage::outbox::{RELEASED_MARK_LASTS, next_number};
-use crate::storage::tables::EncodedEntry;
+use crate::storage::outbox::RELEASED_MARK_LASTS;
+use crate::storage::tables::{EncodedEntry, StoredTable, Sweep};
 use crate::storage::{Change, Contents, Mark, SaveError, SpaceId, UnsentMessage};
 
 /// The size up to which the entries of a space, or the idempotency keys, stay in the record.
@@ -31,6 +30,8 @@ pub(crate) enum EntryChange {
     Release(Mark),
     /// Removes a counted mark whose receiver has ended.
     RemoveMark(Mark),
+    /// Keeps the outbox open until the indexes show this save.
+    Indexes,
     /// Writes only the courier's progress, which every other write has too.
     Deliveries,
 }
@@ -53,7 +54,11 @@ impl EntryChange {
             Self::Put(entry) => entry.key.len() + entry.value.len(),
             Self::Remove(key) => key.len(),
             Self::Send(unsent) => unsent.size(),
-            Self::Mark { .. } | Self::Release(_) | Self::RemoveMark(_) | Self::Deliveries => 0,
+            Self::Mark { .. }
+            | Self::Release(_)
+            | Self::RemoveMark(_)
+            | Self::Indexes
+            | Self::Deliveries => 0,
         }
     }
 }
@@ -88,7 +93,7 @@ impl<'a> Draft<'a> {
         }
         for change in changes {
             match change {
-                Change::Entry(change) => self.apply(change)?,
+                Change::Entry(change) => self.apply(change, serving)?,
                 change => change.apply(self.next, self.now, serving),
             }
         }
@@ -100,9 +105,9 @@ impl<'a> Draft<'a> {
         Ok(self.adds_value)
     }
 
-    fn apply(&mut self, change: EntryChange) -> Result<(), SaveError> {
+    fn apply(&mut self, change: EntryChange, serving: Option<u64>) -> Result<(), SaveError> {
         match change {
-            EntryChange::Put(entry) => self.put(entry),
+            EntryChange::Put(entry) => self.put(entry, serving),
             EntryChange::Remove(key) => {
                 if let Some(space) = self.next.extras.spaces.tables() {
                     self.set(space, key, None);
@@ -122,6 +127,11 @@ impl<'a> Draft<'a> {
                 self.set(space, key, Some(value));
             }
             EntryChange::RemoveMark(mark) => self.remove_mark(mark),
+            EntryChange::Indexes => {
+                let (space, _) = self.next.extras.spaces.advance_outbox(self.now.latest);
+                self.known.tail.add_space(space);
+                self.entries.outbox.note_index_change(self.next.number);
+            }
             EntryChange::Deliveries => {}
         }
         Ok(())
@@ -164,7 +174,13 @@ impl<'a> Draft<'a> {
         tail.drop_others(self.next.number, spaces);
     }
 
-    fn put(&mut self, entry: EncodedEntry) {
+    fn put(&mut self, entry: EncodedEntry, serving: Option<u64>) {
+        if let Some(expiry) = entry.expiry
+            && let Some(table) = StoredTable::of_entry(&entry.key)
+            && let Some(reminder) = Sweep::plan(self.next, table.0, expiry.at, expiry.kept)
+        {
+            reminder.apply(self.next, self.now, serving);
+        }
         let present = self.next.extras.spaces.tables();
         if present.is_none() {
             self.known.schemas.clear();
@@ -179,19 +195,8 @@ impl<'a> Draft<'a> {
     }
 
     fn send(&mut self, mut unsent: UnsentMessage) -> Result<(), SaveError> {
-        let (now, present) = (self.now.latest, self.next.extras.spaces.outbox());
-        let space = self.space(present, || SpaceKind::Outbox {
-            life: random_id(),
-            last_number: 0,
-        });
-        if let SpaceKind::Outbox { life, last_number } = &mut space.kind {
-            *last_number = next_number(*last_number, now);
-            unsent.mark = Mark {
-                life: *life,
-                number: *last_number,
-            };
-        }
-        let space = space.id;
+        let space;
+        (space, unsent.mark) = self.next.extras.spaces.advance_outbox(self.now.latest);
         self.next.extras.effects.add(&mut unsent, self.now);
         self.add(space, unsent.entry());
         self.entries
@@ -230,19 +235,7 @@ impl<'a> Draft<'a> {
 
     /// Returns the space with this id, or else a new one.
     fn space(&mut self, id: Option<SpaceId>, new: impl FnOnce() -> SpaceKind) -> &mut Space {
-        let spaces = &mut self.next.extras.spaces.0;
-        let index = spaces
-            .iter()
-            .position(|it| Some(it.id) == id)
-            .unwrap_or_else(|| {
-                spaces.push(Space {
-                    id: SpaceId(random_id()),
-                    has_rows: false,
-                    kind: new(),
-                });
-                spaces.len() - 1
-            });
-        &mut spaces[index]
+        self.next.extras.spaces.get_or_add(id, new)
     }
 
     fn add(&mut self, space: SpaceId, (key, value): (Bytes, Bytes)) {
@@ -257,8 +250,4 @@ impl<'a> Draft<'a> {
         }
         self.known.tail.set(self.next.number, key, value);
     }
-}
-
-fn random_id() -> u128 {
-    u128::from(random()) << 64 | u128::from(random())
 }

@@ -87,6 +87,19 @@ impl StoredState {
         self.only_spaces(|it| matches!(it, SpaceKind::Outbox { .. } | SpaceKind::Marks { .. }))
     }
 
+    /// Returns a record whose holder updates the indexes of its key (X1). `now` is in milliseconds
+    /// since 1970. Damaged bytes stay as they are.
+    pub fn with_index_change(record: Option<Self>, now: u64) -> Option<Self> {
+        let changed = Contents::unpack(record.clone()).and_then(|mut contents| {
+            let extras = &mut contents.extras;
+            let mut tail = Tail::decode(&extras.tail, &extras.spaces)?;
+            tail.add_space(extras.spaces.advance_outbox(now).0);
+            extras.tail = tail.encode(0, &extras.spaces);
+            contents.pack()
+        });
+        changed.or(record)
+    }
+
     fn only_spaces(self, stays: fn(SpaceKind) -> bool) -> Option<Self> {
         self.reduced(|contents| {
             contents.forget();

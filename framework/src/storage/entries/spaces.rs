@@ -9,10 +9,11 @@
 //! ```
 //! These bytes are stored for ever. Times are milliseconds since 1970.
 
+use crate::id::random;
 use crate::mutations::ActorMutation;
-use crate::storage::outbox::saved_at;
+use crate::storage::outbox::{next_number, saved_at};
 use crate::storage::record::PackedInput;
-use crate::storage::{RowSpace, SpaceId, time_of};
+use crate::storage::{Mark, RowSpace, SpaceId, time_of};
 
 /// The spaces of one record, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -79,6 +80,38 @@ impl Spaces {
             }
             _ => None,
         })
+    }
+
+    /// Returns the space with this id, or else a new one.
+    pub(super) fn get_or_add(
+        &mut self,
+        id: Option<SpaceId>,
+        new: impl FnOnce() -> SpaceKind,
+    ) -> &mut Space {
+        let index = self.0.iter().position(|it| Some(it.id) == id);
+        let index = index.unwrap_or_else(|| {
+            self.0.push(Space {
+                id: SpaceId(random_id()),
+                has_rows: false,
+                kind: new(),
+            });
+            self.0.len() - 1
+        });
+        &mut self.0[index]
+    }
+
+    /// Gives the outbox its next number, or begins a life (D1). Returns its space and that number.
+    pub(super) fn advance_outbox(&mut self, now: u64) -> (SpaceId, Mark) {
+        let space = self.get_or_add(self.outbox(), || SpaceKind::Outbox {
+            life: random_id(),
+            last_number: 0,
+        });
+        let mut mark = Mark::default();
+        if let SpaceKind::Outbox { life, last_number } = &mut space.kind {
+            *last_number = next_number(*last_number, now);
+            (mark.life, mark.number) = (*life, *last_number);
+        }
+        (space.id, mark)
     }
 
     /// Drops the spaces that end with the state (D8).
@@ -163,4 +196,8 @@ impl Space {
         };
         self.has_rows.then_some(RowSpace { id: self.id, end })
     }
+}
+
+fn random_id() -> u128 {
+    u128::from(random()) << 64 | u128::from(random())
 }

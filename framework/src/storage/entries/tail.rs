@@ -66,6 +66,11 @@ impl Tail {
         versions.push(new);
     }
 
+    /// Adds a space that has no entry yet. A tail must have each space of its record.
+    pub(super) fn add_space(&mut self, space: SpaceId) {
+        self.spaces.entry(space).or_default();
+    }
+
     /// Returns the last change of an entry.
     pub(super) fn get(&self, (space, key): &RowKey) -> Option<&EntryVersion> {
         self.spaces.get(space)?.changes.get(key)?.last()

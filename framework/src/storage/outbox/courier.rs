@@ -37,6 +37,8 @@ pub(crate) struct SharedOutbox {
     origin: Instant,
     /// Wakes the courier.
     confirmed: Notify,
+    /// Wakes the task that updates the indexes.
+    index_confirmed: Notify,
     /// Wakes the actor.
     progress: Notify,
     has_asked_for_write: AtomicBool,
@@ -57,6 +59,7 @@ impl Default for SharedOutbox {
             outbox: Mutex::default(),
             origin: Instant::now(),
             confirmed: Notify::new(),
+            index_confirmed: Notify::new(),
             progress: Notify::new(),
             has_asked_for_write: AtomicBool::new(false),
         }
@@ -111,8 +114,34 @@ impl SharedOutbox {
 
     /// See [`Outbox::confirm`].
     pub(crate) fn confirm(&self, save: u64) {
-        if self.lock().confirm(self.origin.elapsed(), save) {
+        let mut outbox = self.lock();
+        if outbox.confirm(self.origin.elapsed(), save) {
             self.confirmed.notify_one();
+        }
+        outbox.index.confirm(save);
+        if outbox.index.is_pending() {
+            self.index_confirmed.notify_one();
+        }
+    }
+
+    /// Notes that the indexes may not show the save with this number.
+    pub(crate) fn note_index_change(&self, save: u64) {
+        self.lock().index.note_change(save);
+    }
+
+    /// Has the indexes updated after each confirmed change, until the future is dropped.
+    pub(crate) async fn update_indexes(&self, store: &dyn StateStore) {
+        loop {
+            let next = self.lock().index.next_update();
+            let Some(save) = next else {
+                self.index_confirmed.notified().await;
+                continue;
+            };
+            if let Some(indexes) = store.indexes() {
+                indexes.update().await;
+            }
+            self.lock().index.note_update(self.origin.elapsed(), save);
+            self.progress.notify_waiters();
         }
     }
 

@@ -7,6 +7,7 @@
 //! lane             the messages for one receiver, their batches and their pauses      (pure)
 //! answers          the effects that have ended, until their answers are saved         (pure)
 //! gave_up          the answer of an effect that has ended without success
+//! index_change     keeps the outbox open until the indexes show the state             (pure)
 //! room             decides whether an outbox takes a further message                  (pure)
 //! courier          the task that sends them
 //! attempt          a message on its way
@@ -23,6 +24,7 @@ mod attempt;
 mod courier;
 mod first_attempts;
 mod gave_up;
+mod index_change;
 mod lane;
 mod queue;
 mod receivers;

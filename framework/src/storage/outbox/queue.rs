@@ -17,6 +17,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::answers::Answers;
+use super::index_change::IndexChange;
 use super::lane::{BatchFailure, BatchResult, Lane, PAUSE_MAX, SendBatch};
 use super::room::OutboxRoom;
 use super::unsent::UnsentMessage;
@@ -55,6 +56,7 @@ pub(crate) struct Outbox {
     pub(crate) was_behind: bool,
     batches_under_way: usize,
     answers: Answers,
+    pub(super) index: IndexChange,
     room: OutboxRoom,
 }
 
@@ -65,7 +67,7 @@ enum OutboxEntry {
 
 impl Outbox {
     pub(crate) fn is_empty(&self) -> bool {
-        self.room.is_empty()
+        self.room.is_empty() && !self.index.is_pending()
     }
 
     /// Adds a message of the save with this number. See [`OutboxRoom::takes`] for `drains`.
@@ -277,7 +279,9 @@ impl Outbox {
         } else {
             WRITE_DELAY
         };
-        (!self.unsaved.is_empty()).then_some(self.unsaved_since + delay)
+        let of_messages = (!self.unsaved.is_empty()).then_some(self.unsaved_since);
+        let of_indexes = self.index.ended_at().filter(|_| self.is_empty());
+        Some(of_messages.or(of_indexes)? + delay)
     }
 
     /// Offers the answers of ended effects to a save, oldest first, until `save` refuses one. The
@@ -302,6 +306,7 @@ impl Outbox {
     /// Returns the changes for the save with this number. They go in the order of their keys, so a
     /// flag is never saved before the removals of the messages before it.
     pub(crate) fn take_unsaved(&mut self, save: u64) -> Vec<(Bytes, Option<Bytes>)> {
+        self.index.note_save();
         if self.is_empty() {
             // The save drops the whole space.
             self.unsaved.clear();

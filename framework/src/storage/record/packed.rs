@@ -79,7 +79,7 @@ pub(crate) struct Reminder {
     /// Tells the reminder from a successor of the same name, and orders those of the same time.
     pub(crate) number: u64,
     /// The time from which the reminder is due, in milliseconds since 1970.
-    pub(super) due: u64,
+    pub(in crate::storage) due: u64,
     pub(crate) failures: u32,
     /// Whether the program of the last attempt could not read the message.
     pub(super) is_stuck: bool,

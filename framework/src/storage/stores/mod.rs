@@ -28,6 +28,7 @@ use super::SaveError;
 use super::clock::{MachineClock, WallClock};
 use super::restore_hold::RestoreHold;
 use super::stored::StoredState;
+use crate::runtime::erased::BoxFuture;
 
 /// A step of a [`StateStore`].
 pub type Storing<T> = Pin<Box<dyn Future<Output = Result<T, SaveError>> + Send>>;
@@ -88,6 +89,12 @@ pub trait StateStore: Send + Sync + 'static {
         None
     }
 
+    /// Returns the indexes that follow the actor's state, if it has any.
+    #[doc(hidden)]
+    fn indexes(&self) -> Option<&dyn StateIndexes> {
+        None
+    }
+
     /// Returns the hold by which a restore keeps the actor's messages and reminders back. It must
     /// be up to date once a [`load`](Self::load) has succeeded.
     #[doc(hidden)]
@@ -101,4 +108,13 @@ pub trait StateStore: Send + Sync + 'static {
     fn note_undelivered(&self, _problem: Option<&str>) -> bool {
         false
     }
+}
+
+/// The indexes of one actor, which the owner of its store keeps.
+pub trait StateIndexes: Send + Sync {
+    /// Returns whether two states have different rows in any index.
+    fn differ(&self, old: Option<&StoredState>, new: Option<&StoredState>) -> bool;
+
+    /// Completes when the indexes show the last confirmed state, or a later one. It tries for ever.
+    fn update(&self) -> BoxFuture<'_, ()>;
 }

@@ -34,6 +34,7 @@ impl<K: Decode> TableKey for K {}
 pub(crate) mod sealed {
     /// A key, or its borrowed form.
     pub trait Encode {
+        /// Appends bytes whose order is that of the keys.
         fn encode(&self, out: &mut Vec<u8>);
     }
 

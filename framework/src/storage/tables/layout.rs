@@ -5,12 +5,13 @@
 //! 0 table 0 schema:u64      the text of the schema
 //! 1 table 0 key             shape:u64 schema:u64 archive        `schema` is the hash of the text
 //! ```
-//! These bytes are stored for ever.
+//! These bytes are stored for ever. A value that expires has its time before the archive.
 
 use std::ops::Bound;
 
 use bytes::Bytes;
 
+use super::expiry::expiry_block;
 use super::key;
 use super::key::sealed::Encode;
 use crate::message::schema::OwnSchema;
@@ -37,6 +38,14 @@ pub(crate) struct EncodedEntry {
     pub(crate) key: Bytes,
     pub(crate) value: Bytes,
     pub(crate) schema: (Bytes, Bytes),
+    pub(crate) expiry: Option<EntryExpiry>,
+}
+
+/// The time at which an entry expires, and the time for which it is kept, in milliseconds.
+#[derive(Clone, Copy)]
+pub(crate) struct EntryExpiry {
+    pub(crate) at: u64,
+    pub(crate) kept: u64,
 }
 
 impl StoredTable<'_> {
@@ -60,6 +69,7 @@ impl StoredTable<'_> {
         self,
         key: &(impl Encode + ?Sized),
         value: &V,
+        expiry: Option<EntryExpiry>,
     ) -> Result<EncodedEntry, SaveError> {
         let (key, own, name) = (self.key(key), V::STORED_SCHEMA.own(), self.0);
         if self.own_part(&key).len() > KEY_BYTES_MAX {
@@ -75,10 +85,14 @@ impl StoredTable<'_> {
         if archive.len() > VALUE_BYTES_MAX {
             return Err(SaveError::TooLarge(VALUE_BYTES_MAX as u64));
         }
-        let head = value_head(own);
+        let (head, block) = (
+            value_head(own),
+            expiry_block(expiry.map(|it| it.at), &archive),
+        );
         Ok(EncodedEntry {
             key,
-            value: [head.as_flattened(), &archive].concat().into(),
+            value: [head.as_flattened(), &block, &archive].concat().into(),
+            expiry,
             schema: (
                 self.join(SCHEMA, &head[1]).into(),
                 own.text.as_bytes().into(),

@@ -134,6 +134,10 @@ impl PresentType {
             return verdict;
         }
         let kind = line.subject.words().0;
+        if kind == "index" {
+            (verdict.notes).extend((old != self.written()).then(|| FILLED_ANEW.to_owned()));
+            return verdict;
+        }
         if kind == "keys" && !keys::fit(old, self.written()) {
             verdict.errors.push(format!(
                 "the keys were `{old}`, and are `{}`, so the stored entries would not be found; \
@@ -163,6 +167,9 @@ impl PresentType {
         verdict
     }
 }
+
+const FILLED_ANEW: &str = "is changed or gone, so its reads are incomplete during the upgrade, and \
+                           after a rollback until the index is filled again";
 
 /// The words for one use of a type.
 struct Wording {
@@ -212,6 +219,12 @@ impl Verdict {
         let (effect, remedy) = match line.subject.words().0 {
             // The line of the table or of the state has the finding.
             "keys" | "instance" => return Self::default(),
+            "index" => {
+                return Self {
+                    errors: Vec::new(),
+                    notes: vec![FILLED_ANEW.to_owned()],
+                };
+            }
             "name" => (
                 "all data that is stored under it is hidden",
                 "in its `Name::new(..)`, and as the same kind of actor",

@@ -22,6 +22,7 @@ use tracing::Instrument as _;
 
 pub(crate) use self::runner::{Alarm, ErasedReader, ReminderRunner, alarm_causes};
 use super::Saving;
+use super::tables::sweep;
 use crate::actor::Actor;
 use crate::actor::any_actor::{AnyActor, run_message};
 use crate::actor::context::{AnyContext, Context};
@@ -35,7 +36,7 @@ use crate::header::{Header, panics};
 use crate::message::form::Form;
 use crate::message::{EncodeError, FrameBuf};
 use crate::runtime::memory::pooled_future::PooledFuture;
-use crate::storage::{Change, Reminder, SavedMessage, StoredState, StoredTypes, pauses};
+use crate::storage::{Change, Reminder, SavedMessage, StoredState, StoredTypes, Sweep, pauses};
 
 /// The largest archive of the arguments of a reminder, a durable message or an effect.
 pub(super) const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
@@ -246,9 +247,18 @@ async fn serve(actor: &mut dyn AnyActor) {
 
 /// Runs the method. Returns false if this program cannot read the message.
 async fn handle(actor: &mut dyn AnyActor, message: &SavedMessage) -> bool {
+    if let Some(rest) = Sweep::of(message) {
+        let cx = &mut actor.cx();
+        if let Err(error) = Box::pin(sweep(cx, rest)).await
+            && let Some(turn) = cx.turn()
+        {
+            turn.note_error(error.to_string());
+        }
+        return true;
+    }
     if let Err(why) = actor.read(message) {
         if let Some(turn) = actor.cx().turn() {
-            turn.note_unreadable(why);
+            turn.note_error(why);
         }
         return false;
     }

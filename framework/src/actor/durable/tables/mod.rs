@@ -3,15 +3,19 @@
 //! ```text
 //! writing   puts and removals
 //! reading   reads by key and by range
+//! clearing  the removal of a range, and of the entries that have expired
 //! ```
 //! Their keys and bytes are in `storage/tables/`.
 
+mod clearing;
 mod reading;
 mod writing;
 
 use std::fmt;
 use std::marker::PhantomData;
+use std::time::Duration;
 
+pub(super) use self::clearing::sweep;
 pub use self::reading::{ReadError, TableCursor};
 use crate::actor::system::System;
 use crate::message::schema::Schema;
@@ -74,6 +78,7 @@ const OLDER_MAX: usize = 4;
 pub struct Table<K, V> {
     name: &'static str,
     older: [Option<ValueReader<V>>; OLDER_MAX],
+    kept: Option<Duration>,
     key: PhantomData<fn(K) -> K>,
 }
 
@@ -102,6 +107,7 @@ impl<K: TableKey, V: Storable> Table<K, V> {
         Self {
             name,
             older: [None; OLDER_MAX],
+            kept: None,
             key: PhantomData,
         }
     }
@@ -121,6 +127,18 @@ impl<K: TableKey, V: Storable> Table<K, V> {
         self.older[free] = Some((Old::STORED_SCHEMA, |body| {
             Old::decode_stored(body).map(Into::into)
         }));
+        self
+    }
+
+    /// Lets each entry expire so long after it was last put. Reads miss it from then on, and a
+    /// reminder of the actor removes it within a quarter of that time, or a minute.
+    ///
+    /// An entry keeps the time that it got when it was put, so a change of this setting affects no
+    /// older entry. Like any reminder, that of the removal puts off the end of the actor's
+    /// lifetime.
+    #[must_use]
+    pub const fn keep_for(mut self, time: Duration) -> Self {
+        self.kept = Some(time);
         self
     }
 

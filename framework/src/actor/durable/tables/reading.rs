@@ -17,7 +17,8 @@ use crate::actor::turn::TurnRecord;
 use crate::message::{Body, Storable};
 use crate::storage::sealed::Encode;
 use crate::storage::{
-    ActorEntries, PAGE_ROWS_MAX, RowRange, SaveError, SpaceId, StoredState, TableKey, value_head,
+    ActorEntries, ClockReading, PAGE_ROWS_MAX, RowRange, SaveError, SpaceId, StateStore,
+    StoredState, TableKey, expiry_of, value_head,
 };
 
 /// The rows in the first page of a cursor without a limit. Each further page has twice as many.
@@ -56,6 +57,7 @@ pub struct TableCursor<'c, K, V> {
 struct TableReader<'c, K, V> {
     table: Table<K, V>,
     entries: &'c ActorEntries,
+    store: &'c dyn StateStore,
     turn: &'c TurnRecord,
     space: SpaceId,
     system: &'c System,
@@ -94,6 +96,7 @@ impl<A: Actor> Context<A> {
                 .await
                 .map_err(|it| reader.failed(it))?
             {
+                Some(value) if has_expired(reader.store, &value) => Ok(None),
                 Some(value) => reader.value(&key, &value).await.map(Some),
                 None => reader.check_key_type().await.map(|()| None),
             }
@@ -135,6 +138,7 @@ impl<A: Actor> Context<A> {
         Ok(tables.map(|(entries, space)| TableReader {
             table,
             entries,
+            store: &**durable.record().store(),
             turn: durable.turn(),
             space,
             system: self.system(),
@@ -191,6 +195,8 @@ impl<K: TableKey, V: Storable> TableCursor<'_, K, V> {
                 .await
                 .map_err(|it| reader.failed(it))?;
             self.page = page.into();
+            self.page
+                .retain(|(_, value)| !has_expired(reader.store, value));
             self.rest = rest.map(|it| RowRange {
                 limit: PAGE_ROWS_MAX.min(2 * it.limit),
                 ..it
@@ -288,6 +294,10 @@ impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
             "the entry {key} of the table {name:?} cannot be read: {why}"
         ))
     }
+}
+
+fn has_expired(store: &dyn StateStore, value: &[u8]) -> bool {
+    expiry_of(value).is_some_and(|it| it <= ClockReading::at_once(&*store.clock()).passed)
 }
 
 fn decode_key<K: TableKey>(mut input: &[u8]) -> Option<K> {

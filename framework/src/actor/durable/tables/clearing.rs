@@ -1,0 +1,82 @@
+//! Removes many entries, a page at a time: those of a range, or those that have expired.
+
+use std::ops::RangeBounds;
+
+use bytes::Bytes;
+
+use super::Table;
+use crate::actor::Actor;
+use crate::actor::context::{AnyContext, Context};
+use crate::actor::durable::saving::no_store;
+use crate::message::Storable;
+use crate::storage::{Change, ClockReading, EntryChange, RowRange, SaveError, Sweep, TableKey};
+
+/// The most stored entries in one write. With the longest keys, they take 150 KiB of the record.
+const PAGE_ROWS: u16 = 256;
+
+impl<A: Actor> Context<A> {
+    /// Removes the entries of a [`Table`] whose keys are in a range; `..` stands for all.
+    ///
+    /// A large range takes many writes, from its lowest key on. They do not count as the effect of
+    /// a `once` call or a durable message, so call this **before** the method's first save. A
+    /// method that is cut short then runs again, and removes the rest.
+    ///
+    /// # Errors
+    /// As for [`save`](Self::save). The first part of the range may have been removed.
+    ///
+    /// # Cancel safety
+    /// As for [`save`](Self::save).
+    pub async fn remove_range<K: TableKey, V: Storable>(
+        &mut self,
+        table: Table<K, V>,
+        keys: impl RangeBounds<K>,
+    ) -> Result<(), SaveError> {
+        let table = table.stored();
+        let [start, end] =
+            [keys.start_bound(), keys.end_bound()].map(|it| it.map(|key| table.key(key)));
+        remove_all(&mut self.any(), table.range(start, end)).await
+    }
+}
+
+async fn remove_all(cx: &mut AnyContext<'_>, mut rest: Option<RowRange>) -> Result<(), SaveError> {
+    while rest.is_some() {
+        let page;
+        (page, rest) = next_page(cx, rest).await?;
+        if !page.is_empty() {
+            let removals = page
+                .into_iter()
+                .map(|(key, _)| Change::Entry(EntryChange::Remove(key)));
+            cx.write_repeatable(removals.collect()).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Does the work of a sweep's reminder (T12). Each page takes one turn, so calls come in between.
+pub(in crate::actor::durable) async fn sweep(
+    cx: &mut AnyContext<'_>,
+    sweep: Sweep,
+) -> Result<(), SaveError> {
+    let (page, rest) = next_page(cx, sweep.rest()).await?;
+    let clock = cx.durable().ok_or_else(no_store)?.record().store().clock();
+    let passed = ClockReading::at_once(&*clock).passed;
+    cx.write_repeatable(sweep.advance(page, rest.map(|it| it.from), passed))
+        .await
+}
+
+async fn next_page(
+    cx: &mut AnyContext<'_>,
+    range: Option<RowRange>,
+) -> Result<(Vec<(Bytes, Bytes)>, Option<RowRange>), SaveError> {
+    let durable = cx.durable().filter(|it| !it.record().needs_load());
+    let durable = durable.ok_or_else(no_store)?;
+    let Some(((entries, space), range)) = durable.record().tables().zip(range) else {
+        return Ok((Vec::new(), None));
+    };
+    let range = RowRange {
+        limit: PAGE_ROWS,
+        ..range
+    };
+    let page = entries.page(space, range).await;
+    page.inspect_err(|_| durable.turn().note_failed_read())
+}
