@@ -202,7 +202,8 @@ impl ShardRows {
         mut new: Versioned,
     ) -> io::Result<()> {
         let has_state = |row: &Versioned| row.record.iter().any(|it| it.shape.is_some());
-        if new.record.is_none() || (has_state(old) && !has_state(&new)) {
+        let is_deletion = new.record.is_none() || (has_state(old) && !has_state(&new));
+        if is_deletion && !self.is_entry(key) {
             table.note_deletion();
         }
         let bucket = bucket_of(key);
@@ -221,6 +222,13 @@ impl ShardRows {
         } else {
             table.set(at, None)
         }
+    }
+
+    /// Returns whether a key is an entry of a table or a row of an index. Their removal is routine,
+    /// and waits for the weekly erasure. The keys "d" and "s" go when a whole table is deleted.
+    fn is_entry(&self, key: &str) -> bool {
+        let suffix = self.id.name.as_str().rsplit('.').next();
+        suffix.is_some_and(|it| it.starts_with("rows-")) && !key.starts_with(['d', 's'])
     }
 
     /// Adds a row to the summaries and lists, or takes it out of them.

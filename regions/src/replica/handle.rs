@@ -189,6 +189,8 @@ impl Replica {
             state: state.clone(),
             writer: writer.clone(),
             purge: watch::Sender::default(),
+            started_at: wall_time,
+            last_weekly: stored.weekly_erasure,
             skipped,
         };
         let compaction = Compaction {

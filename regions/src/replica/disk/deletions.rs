@@ -1,10 +1,11 @@
 //! The note that a replica's files still have the bytes of deleted keys. It outlives a restart.
 
 use std::io;
+use std::time::Duration;
 
 use tokio::sync::{Mutex, watch};
 
-use super::tables::DiskKey;
+use super::tables::{DiskKey, encode};
 use super::write::Write;
 use super::writer::Writer;
 
@@ -53,6 +54,12 @@ impl Deletions {
                 .await?;
         }
         Ok(())
+    }
+
+    /// Stores the time since 1970 from which the pause before the next weekly erasure counts.
+    pub(in super::super) async fn note_week(&self, now: Duration) -> io::Result<()> {
+        let write = Write::Put(DiskKey::WeeklyErasure, encode(&now));
+        self.writer.lock().await.write(vec![write]).await
     }
 
     /// Returns the write that stores the note.

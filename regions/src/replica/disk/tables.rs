@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 use redb::{Database, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition, TableError};
 use serde::Serialize;
@@ -45,6 +46,8 @@ pub(in super::super) enum DiskKey {
     Discarded,
     /// An empty value, while the files have the bytes of deleted keys. Earlier releases ignore it.
     Deletions,
+    /// The time at which the last weekly erasure was due. Earlier releases ignore it.
+    WeeklyErasure,
 }
 
 impl DiskKey {
@@ -60,6 +63,7 @@ impl DiskKey {
             Self::Commits => "commits",
             Self::Discarded => "discarded",
             Self::Deletions => "deletions",
+            Self::WeeklyErasure => "weekly_erasure",
         }
     }
 }
@@ -75,6 +79,7 @@ pub(in super::super) struct StoredRaftState {
     pub(in super::super) entries: Vec<(LogId, usize)>,
     pub(in super::super) snapshot: Option<Checkpoint>,
     pub(in super::super) has_deletions: bool,
+    pub(in super::super) weekly_erasure: Option<Duration>,
     /// The number of commits to the file.
     pub(super) commits: u64,
     pub(super) discarded: Option<DiskId>,
@@ -148,6 +153,7 @@ pub(super) fn load(
                 rows: None,
             }),
         has_deletions: values.map.contains_key(DiskKey::Deletions.name()),
+        weekly_erasure: values.get(DiskKey::WeeklyErasure)?,
         discarded: values.get(DiskKey::Discarded)?,
         commits: values.get(DiskKey::Commits)?.unwrap_or(0),
     };
@@ -291,7 +297,7 @@ fn initialize(owner: &DataDirOwner, database: &Database) -> Result<ValueMap, red
     Ok(values)
 }
 
-fn encode<T: Serialize>(value: &T) -> Vec<u8> {
+pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     format::encode(FormatVersion::OLDEST, value)
         .expect("names and numbers have a length and so an encoding")
 }

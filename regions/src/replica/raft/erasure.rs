@@ -4,13 +4,15 @@
 //! separators in the inner pages of its trees. So a round purges the log, and replaces both files
 //! by copies of their live contents. Each replica does that by itself, and only after a delete. The
 //! pause before a round grows with the records, so steady deletes cost a constant rate of writes.
+//!
+//! The removal of an entry is routine, and leaves no note. A weekly round erases those.
 
 use std::io;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::super::disk::{Writer, closed};
 use super::Raft;
@@ -21,6 +23,9 @@ use super::state::StateMachine;
 const PAUSE_MIN: Duration = Duration::from_mins(5);
 /// The further pause for each GiB of records. Rounds then copy at most 300 kB/s on average.
 const PAUSE_PER_GIB: Duration = Duration::from_hours(1);
+/// The pause between two rounds without a delete, and its growth for each GiB of records.
+const WEEK: Duration = Duration::from_hours(7 * 24);
+const WEEK_PER_GIB: Duration = Duration::from_hours(6);
 /// The largest log that is copied. No entry is written meanwhile, and renewals must not wait long.
 const LOG_BYTES_MAX: u64 = 32 << 20;
 /// The time after which the compaction looks again at a purge that it has postponed.
@@ -34,19 +39,50 @@ pub(in super::super) struct Erasure {
     pub(in super::super) writer: Writer,
     /// Gets the index up to which the [compaction](super::compaction) must purge the log.
     pub(in super::super) purge: watch::Sender<Option<u64>>,
+    /// The times since 1970 at which the replica has started, and its last weekly round was due.
+    pub(in super::super) started_at: Duration,
+    pub(in super::super) last_weekly: Option<Duration>,
     /// The time that a test has skipped.
     pub(in super::super) skipped: watch::Receiver<Duration>,
 }
 
 impl Erasure {
     /// Runs until the replica has stopped.
-    pub(in super::super) async fn run(mut self) {
+    pub(in super::super) async fn run(self) {
+        tokio::select! {
+            () = self.run_rounds() => {}
+            Ok(()) = self.ask_weekly() => {}
+        }
+    }
+
+    /// Notes a delete once a week, also across restarts.
+    async fn ask_weekly(&self) -> io::Result<()> {
+        let began = Instant::now();
+        let now = || self.started_at + began.elapsed() + *self.skipped.borrow();
+        let (mut last, deletions) = (self.last_weekly, self.state.deletions());
+        loop {
+            let week = WEEK + WEEK_PER_GIB.mul_f64(self.gib());
+            let rest = last.map(|it| it.saturating_add(week).saturating_sub(now()));
+            self.pause(rest.unwrap_or_default().clamp(PAUSE_MIN, week))
+                .await;
+            if last.is_some() {
+                let applied = *self.state.watch().borrow();
+                deletions.note(applied).await?;
+            }
+            deletions.note_week(*last.insert(now())).await?;
+        }
+    }
+
+    fn gib(&self) -> f64 {
+        self.writer.records().bytes() as f64 / f64::from(1 << 30)
+    }
+
+    async fn run_rounds(&self) {
         // A node that restarts more often than its pause lasts must come to a round too.
         let mut is_overdue = self.state.deletions().last().is_some();
         loop {
             self.state.deletions().wait().await;
-            let gib = self.writer.records().bytes() as f64 / f64::from(1 << 30);
-            let pause = PAUSE_MIN + PAUSE_PER_GIB.mul_f64(gib);
+            let pause = PAUSE_MIN + PAUSE_PER_GIB.mul_f64(self.gib());
             let was_overdue = std::mem::take(&mut is_overdue);
             self.pause(if was_overdue { PAUSE_MIN } else { pause })
                 .await;
@@ -82,11 +118,12 @@ impl Erasure {
         }
     }
 
-    async fn pause(&mut self, time: Duration) {
-        let end = self.skipped.borrow().saturating_add(time);
+    async fn pause(&self, time: Duration) {
+        let mut skipped = self.skipped.clone();
+        let end = skipped.borrow().saturating_add(time);
         tokio::select! {
             () = sleep(time) => {}
-            Ok(_) = self.skipped.wait_for(|skipped| *skipped >= end) => {}
+            Ok(_) = skipped.wait_for(|skipped| *skipped >= end) => {}
         }
     }
 

@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
+use quorate::Table;
 use quorate::prelude::*;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::testing::{TestCluster, TestNode};
@@ -11,6 +12,8 @@ use tests::simulate;
 use tests::three_regions::until;
 
 static NOTES: Name<Note> = Name::new("notes");
+static DRAFTS: Table<u32, String> = Table::new("drafts").keep_for(HOUR);
+const HOUR: Duration = Duration::from_hours(1);
 /// A part of all keys and states that are deleted.
 const SECRET: &str = "secret";
 /// The time from a delete to its erasure, with few records.
@@ -28,6 +31,14 @@ impl Note {
 
     pub async fn write(&mut self, text: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.save(&text).await
+    }
+
+    pub async fn draft(&mut self, count: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        let text = SECRET.repeat(100);
+        let saving = cx.save(&String::new());
+        (0..count)
+            .fold(saving, |all, it| all.put(DRAFTS, &it, &text))
+            .await
     }
 
     pub async fn clear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -141,6 +152,37 @@ fn only_a_delete_causes_an_erasure_also_that_of_a_state_alone() {
         // A crash during an erasure leaves such a copy.
         fs::write(data_dir(node).join("quorate.redb.new"), SECRET).expect("it is written");
         node.restart().await.expect("it joins");
+        until_erased(&site, node).await;
+    });
+}
+
+#[test]
+fn expired_entries_cause_no_erasure_and_leave_with_the_weekly_one_despite_restarts() {
+    simulate(async || {
+        let site = start(1).await;
+        let node = site.node("solo", 0);
+        let log = data_dir(node).join("quorate.redb");
+        let opened = fs::File::open(&log).expect("the file is there");
+        // The entries of a small table lie in its record.
+        for (key, count) in [("small", 1), ("large", 100)] {
+            let note = node.keyed(NOTES).get(key);
+            until("a save", async || note.draft(count).await.ok()?.ok()).await;
+        }
+        let rows = async || site.row_counts("notes").await["solo"];
+        until("rows", async || (rows().await > 100).then_some(())).await;
+        for _ in 0..3 {
+            site.pass(2 * HOUR).await;
+            until("the removal", async || (rows().await < 5).then_some(())).await;
+            tokio::time::sleep(Duration::from_secs(5)).await;
+        }
+        let files = [opened.metadata(), log.metadata()].map(|it| it.expect("it is there").ino());
+        assert_eq!(files[0], files[1], "the file was replaced");
+
+        for day in 0..7 {
+            assert!(has_secret(node), "it was erased on the day {day}");
+            node.restart().await.expect("it joins");
+            site.pass(24 * HOUR).await;
+        }
         until_erased(&site, node).await;
     });
 }

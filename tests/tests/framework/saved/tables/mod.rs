@@ -1,10 +1,11 @@
 //! Tables, and the idempotency keys that lie beside them. `tests/simulation` has their model test.
 //!
-//! - `reads`, `bounds`, `versions`: tables in any store. `files`, `damage`: in a `FileStore`.
+//! - `reads`, `bounds`, `versions`, `expiry`: in any store. `files`, `damage`: in a `FileStore`.
 //! - `once`: many idempotency keys. `forms`: the stored bytes.
 
 mod bounds;
 mod damage;
+mod expiry;
 mod files;
 mod forms;
 mod once;
