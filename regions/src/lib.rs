@@ -209,7 +209,7 @@ pub use report::{
     Move, MoveCause, RegionStatus, SingletonStatus, Status,
 };
 pub use sharding::{
-    ClusterChild, ClusterSupervisor, ForgetError, KeyCursor, KeyedActors, Nearby, ReadError,
-    StartChildError, StopChildError,
+    ClusterChild, ClusterSupervisor, ForgetError, Index, IndexError, IndexQuery, IndexRow,
+    KeyCursor, KeyedActors, Nearby, ReadError, StartChildError, StopChildError,
 };
 pub use singleton::Readiness;

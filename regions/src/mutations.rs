@@ -211,6 +211,18 @@ pub enum Mutation {
     ThinReplicaVotes,
     /// A replica with records takes the messages for one without (breaks K19).
     TakesThinMessages,
+    /// The rows of a key stay after `KeyedActors::forget` (breaks X1).
+    IndexesForgotten,
+    /// The rows of a key stay after the end of its lifetime (breaks X1).
+    IndexesExpired,
+    /// The indexes do not follow a restored record (breaks X1).
+    IndexesMissRestore,
+    /// Rows are written before the list of their key has them (breaks X3).
+    ListsRowsLate,
+    /// A list that an update has left unfinished is taken for the stored rows (breaks X3).
+    TrustsChangingList,
+    /// An index counts as complete although another program has held its shard (breaks X5).
+    TrustsAnyFill,
     /// A backup snapshot keeps no old records (breaks B2).
     SnapshotLosesRecords,
     /// A backup snapshot keeps no old rows (breaks B2).

@@ -44,6 +44,10 @@ impl LeaseProblems {
         }
     }
 
+    pub(crate) fn name(&self) -> &str {
+        self.subject.name()
+    }
+
     pub(crate) fn table(&self) -> MutexGuard<'_, ProblemTable> {
         self.table.lock()
     }

@@ -9,6 +9,7 @@ use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallCloc
 use tokio::sync::oneshot;
 
 use crate::cluster_time::ClusterTime;
+use crate::id::Epoch;
 use crate::lease::{STATE_BYTES_MAX, State};
 use crate::os::clock::ValidityCell;
 use crate::rpc::OwnReplica;
@@ -26,6 +27,8 @@ pub(crate) type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 pub(crate) enum StoreRequest {
     Load(oneshot::Sender<Result<Option<StoredState>, SaveError>>),
     Save(Option<StoredState>, oneshot::Sender<Result<(), SaveError>>),
+    /// Name the epoch of the last holder before this one that may have started.
+    PreviousEpoch(oneshot::Sender<Option<Epoch>>),
     /// Hand the shard to a node that reads these shapes, and say whether there is one.
     MoveToReader(Shapes, oneshot::Sender<bool>),
     /// Consider another node for the shard, because its actors do not start.
@@ -95,6 +98,12 @@ impl LeaseStore {
     /// Returns whether the shard moves to a node that reads these shapes.
     pub(crate) fn move_to_reader(&self, shapes: Shapes) -> Task<bool> {
         self.ask(|done| StoreRequest::MoveToReader(shapes, done), false)
+    }
+
+    /// Returns the epoch of the last holder that may have run before this one; `None` if there was
+    /// none, or the lease has ended.
+    pub(crate) fn previous_epoch(&self) -> Task<Option<Epoch>> {
+        self.ask(StoreRequest::PreviousEpoch, None)
     }
 
     pub(crate) fn report_failing_starts(&self) -> Task<()> {

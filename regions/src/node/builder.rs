@@ -9,20 +9,22 @@ use futures_util::future::BoxFuture;
 use quorate::host::{EffectFunction, SchemaFile, SharedLog, StoredTypes};
 use quorate::message::Storable;
 use quorate::{
-    Actor, ChildSpec, Effect, EffectAttempt, EffectError, Message, Name, Spec, StartError, System,
+    Actor, ChildSpec, Effect, EffectAttempt, EffectError, Message, Name, Spec, StartError,
+    Stateful, System, TableKey,
 };
 
 use crate::config::Config;
 use crate::groups::{GroupExchange, NodeGroups};
 use crate::sharding::{
-    ChildrenFactory, ClusterSupervisor, KeyedActors, KeyedFactory, OlderArguments, PlacedName,
-    ShardFactory,
+    ChildrenFactory, ClusterSupervisor, Index, KeyedActors, KeyedFactory, OlderArguments,
+    PlacedName, ShardFactory,
 };
 use crate::singleton::Event;
 
 use super::cluster::{Cluster, ExpireOnDrop, StopNotice, join_until_signal};
 use super::error::JoinError;
 use super::in_cluster::NodeNames;
+use super::indexes::ProgramIndexes;
 use super::lookup::finder;
 use super::program_types::ProgramTypes;
 use super::registrar::Registrar;
@@ -47,6 +49,7 @@ pub struct ClusterBuilder {
     local: Vec<LocalStart>,
     effects: Vec<EffectFunction>,
     older: OlderArguments,
+    indexes: ProgramIndexes,
     schemas: Option<String>,
     types: ProgramTypes,
 }
@@ -59,6 +62,7 @@ impl ClusterBuilder {
             local: Vec::new(),
             effects: Vec::new(),
             older: OlderArguments::default(),
+            indexes: ProgramIndexes::default(),
             schemas: None,
             types: ProgramTypes::default(),
         }
@@ -130,10 +134,11 @@ impl ClusterBuilder {
     ///
     /// The section `[singletons.NAME]` of the configuration file says where they may run.
     pub fn keyed<A: Actor>(
-        self,
+        mut self,
         name: Name<A>,
         spec: impl Fn(&str) -> ChildSpec<A> + Send + Sync + 'static,
     ) -> Self {
+        self.indexes.note_keyed(name.as_str());
         let spec = Arc::new(spec);
         let actors = move |node: &Registrar<'_>, placed: &PlacedName| {
             let (spec, names) = (Arc::clone(&spec), placed.refs.clone());
@@ -141,6 +146,7 @@ impl ClusterBuilder {
                 log: Arc::new(SharedLog::new(placed.label)),
                 spec: Arc::new(move |key: &str| Box::new(spec(key).ref_name(names.of(key)))),
                 state_types: StoredTypes::of_state::<A>,
+                indexes: node.indexes.of(name.as_str(), &node.system),
                 system: node.system.clone(),
                 running: Arc::clone(&node.running),
             };
@@ -149,8 +155,32 @@ impl ClusterBuilder {
         self.register_shards::<A, _>(name.as_str(), actors, KeyedActors::started_by_casts)
     }
 
+    /// Adds an [`Index`] to the [`keyed`](Self::keyed) actors of a name. `rows` returns the keys
+    /// and values for one saved state, as an `Option`, an array or any other iterable.
+    ///
+    /// The function runs at each save, so it must be quick. Its result must follow from the state
+    /// alone. If you change it, raise the [version](Index::version).
+    pub fn index<A: Stateful<S>, S: Storable, K: TableKey, V: Storable, Rows>(
+        mut self,
+        name: Name<A>,
+        index: Index<K, V>,
+        rows: impl Fn(&S) -> Rows + Send + Sync + 'static,
+    ) -> Self
+    where
+        Rows: IntoIterator<Item = (K, V)> + 'static,
+    {
+        self.types.add_stored(index.types(name.as_str()));
+        let rows = Arc::new(rows);
+        let make =
+            move |system: &System| index.function::<A, S, Rows>(system.clone(), rows.clone());
+        self.indexes
+            .add(name.as_str(), index.name(), Box::new(make));
+        self
+    }
+
     /// Adds keyed actors that this node calls but never runs.
-    pub fn follow_keyed<A: Actor>(self, name: Name<A>) -> Self {
+    pub fn follow_keyed<A: Actor>(mut self, name: Name<A>) -> Self {
+        self.indexes.note_keyed(name.as_str());
         self.register_shards(
             name.as_str(),
             |_, _| None,
@@ -312,9 +342,11 @@ impl ClusterBuilder {
             local,
             effects,
             older,
+            indexes,
             schemas,
             ..
         } = self;
+        indexes.check()?;
         let schemas = SchemaFile::parse(&schemas.unwrap_or_default())
             .map_err(|error| JoinError::Schemas(error.to_string()))?;
         #[cfg(feature = "test-util")]
@@ -324,7 +356,7 @@ impl ClusterBuilder {
         for function in effects {
             node.app.add_effect(function);
         }
-        let mut registrar = Registrar::new(&config, &node, older);
+        let mut registrar = Registrar::new(&config, &node, older, indexes);
         let mut typed = BTreeMap::new();
         for (name, make) in registrations {
             if typed.contains_key(name) {

@@ -88,6 +88,8 @@ pub enum JoinError {
     Name(&'static str, NameError),
     /// Two singletons were registered under this name.
     NameTwice(&'static str),
+    /// An index cannot be registered, for this reason.
+    Index(String),
     /// The data directory cannot be used.
     DataDir(replica::OpenError),
     /// The certificates that `[tls]` names cannot be used.
@@ -146,6 +148,7 @@ impl fmt::Display for JoinError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Name(name, error) => write!(f, "{name:?} is not a valid name for a singleton: {error}"),
+            Self::Index(why) => f.write_str(why),
             Self::NameTwice(name) => write!(
                 f,
                 "two singletons are registered as {name:?}; give each its own name"
@@ -196,6 +199,7 @@ impl std::error::Error for JoinError {
             | Self::PlaceOrRegion(_)
             | Self::NamesCollide(..)
             | Self::Schemas(_)
+            | Self::Index(_)
             | Self::NameTwice(_)
             | Self::Interrupted(_)
             | Self::Stopped

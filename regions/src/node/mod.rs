@@ -5,7 +5,7 @@
 //! - `registrar`: makes the singletons and shards of the registered names; `in_cluster` gives
 //!   actors their refs, and `locator` finds those of other regions.
 //! - `send_by_name`: durable sends to those names.
-//! - `program_types`: the registered types, for the schema check.
+//! - `program_types`: the registered types, for the schema check; `indexes` has the indexes.
 //! - `runtime`: the threads, systems and tasks of a node; `connections` configures its sessions.
 //! - `client`, `explorer`: a program outside of the cluster; `lookup` finds actors on a given node.
 //! - `guard`: the parent process that releases a dead node's leases.
@@ -27,6 +27,7 @@ mod error;
 mod explorer;
 mod guard;
 mod in_cluster;
+mod indexes;
 mod locator;
 mod lookup;
 mod main_error;

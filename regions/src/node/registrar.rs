@@ -16,6 +16,7 @@ use crate::singleton::RegisteredResource;
 
 use super::error::JoinError;
 use super::in_cluster::SingletonRefs;
+use super::indexes::ProgramIndexes;
 use super::locator::Locator;
 use super::runtime::NodeRuntime;
 
@@ -29,6 +30,7 @@ pub(super) struct Registrar<'a> {
     locator: Locator,
     pub(super) system: System,
     pub(super) older: OlderArguments,
+    pub(super) indexes: ProgramIndexes,
     pub(super) stores: Arc<NodeStores>,
     pub(super) running: Arc<RunningActors>,
     /// The singletons and shards whose leases this node watches.
@@ -39,7 +41,12 @@ pub(super) struct Registrar<'a> {
 }
 
 impl<'a> Registrar<'a> {
-    pub(super) fn new(config: &'a Config, node: &NodeRuntime, older: OlderArguments) -> Self {
+    pub(super) fn new(
+        config: &'a Config,
+        node: &NodeRuntime,
+        older: OlderArguments,
+        indexes: ProgramIndexes,
+    ) -> Self {
         let stores = Arc::new(NodeStores {
             stores: Arc::clone(&node.stores),
             replica: node.replica.clone(),
@@ -51,6 +58,7 @@ impl<'a> Registrar<'a> {
             locator: Locator::new(&node.app_sessions, node.regions.regions().clone()),
             system: node.app.clone(),
             older,
+            indexes,
             stores,
             running: RunningActors::new(config.actors_max()),
             resources: Vec::new(),

@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 
 use crate::config::StoreKind;
 use crate::hosting::{LeaseProblems, Task};
-use crate::persistence::{LeaseRows, ShardStore, StoreIdentity};
+use crate::persistence::{IndexFunction, LeaseRows, ShardStore, StoreIdentity};
 use crate::records::{Record, WallTime};
 
 use super::migration::Marker;
@@ -62,6 +62,11 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
 
     /// Returns the JSON that the spec of a key makes of its state.
     fn view(&self, key: &str, record: &Record) -> Option<String>;
+
+    /// Returns the indexes that this holder keeps.
+    fn indexes(&self) -> &[IndexFunction] {
+        &[]
+    }
 
     /// Returns the problems of the shard's keys.
     fn problems(&self) -> &LeaseProblems;

@@ -130,7 +130,27 @@ impl ShardRecords {
         }
     }
 
-    fn has_pages(&self, layout: &StoreLayout) -> bool {
+    /// Returns whether all copies of the store are up to date. It asks for a range without keys.
+    pub(super) async fn has_all_copies(&self) -> bool {
+        let Ok((_gate, layout)) = self.enter().await else {
+            return false;
+        };
+        let from = String::from(char::MAX).repeat(END_LETTERS);
+        let range = KeyRange {
+            to: format!("{from}\0"),
+            from,
+            is_reversed: false,
+            limit: 1,
+        };
+        self.has_pages(&layout)
+            && layout
+                .store
+                .range(range)
+                .await
+                .is_ok_and(|it| it.is_everywhere)
+    }
+
+    pub(super) fn has_pages(&self, layout: &StoreLayout) -> bool {
         layout.marker.is_some() && layout.source.is_none() && self.backend.rows().is_ready()
     }
 }

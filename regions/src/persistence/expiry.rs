@@ -13,6 +13,7 @@ use quorate::host::Mutex;
 use super::lifetime::{after_first_end, first_end};
 use super::migration::StoreLayout;
 use super::shard_records::ShardRecords;
+use crate::mutations::Mutation;
 use crate::persistence::{KeyPage, LoadedRecord};
 use crate::records::{Agenda, WallTime};
 
@@ -69,7 +70,14 @@ impl ShardRecords {
             {
                 loaded.record = Some(rest);
             }
+            let is_indexed = self.has_index_rows(&record) && !Mutation::IndexesExpired.is_planted();
+            if is_indexed {
+                loaded.record = Some(self.with_index_change(loaded.record.unwrap_or_default()));
+            }
             self.write(layout, key, loaded.record.clone()).await?;
+            if is_indexed {
+                self.indexes.note_unattended();
+            }
         }
         Ok(loaded)
     }

@@ -6,6 +6,7 @@
 //! - `quorum`: records in a majority of the regions. `postgres`: records in a database of the user.
 //! - `migration`: takes the records of a shard from one store to another.
 //! - `rows`: the entries of actors that lie outside of their records.
+//! - `indexes`: rows that follow the states of a shard.
 //! - `backup`: reads and writes many records, and keeps old ones for backup snapshots.
 //! - `convert`: the forms of a saved state.
 
@@ -13,6 +14,7 @@ mod backend;
 mod backup;
 mod convert;
 mod expiry;
+mod indexes;
 mod interface;
 mod key_locks;
 mod lifetime;
@@ -27,6 +29,9 @@ mod stores;
 pub(crate) use backend::ShardBackend;
 pub(crate) use convert::{ShapedBytes, record_of, stored};
 pub(crate) use expiry::RunningKey;
+pub(crate) use indexes::{
+    IndexFunction, IndexId, IndexRange, IndexedPage, KeyIndexes, row_position, split_position,
+};
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
 pub(crate) use key_locks::KeyLocks;
 pub(crate) use lifetime::first_end;

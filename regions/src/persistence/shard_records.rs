@@ -23,6 +23,7 @@ use crate::report::{ActorProblem, ProblemTable};
 use super::backend::ShardBackend;
 use super::convert::stored;
 use super::expiry::{RunningKey, RunningKeys};
+use super::indexes::IndexProgress;
 use super::key_locks::KeyLocks;
 use super::lifetime::{stamped, with_due_outbox};
 use super::migration::{MapStore, Marker, MoveRequest, Mover, StoreLayout, blank, is_blank};
@@ -44,6 +45,7 @@ pub(crate) struct ShardRecords {
     pub(super) gate: RwLock<()>,
     pub(super) locks: KeyLocks,
     pub(super) running: RunningKeys,
+    pub(super) indexes: IndexProgress,
     moves: mpsc::Sender<MoveRequest>,
     /// The reason why the last step of the mover failed.
     failure: Mutex<Option<String>>,
@@ -93,6 +95,7 @@ impl ShardRecords {
             gate: RwLock::default(),
             locks: KeyLocks::default(),
             running: RunningKeys::default(),
+            indexes: IndexProgress::default(),
             moves,
             failure: Mutex::default(),
         });

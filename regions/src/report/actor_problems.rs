@@ -45,6 +45,12 @@ pub(crate) enum ActorProblem {
     EntriesFail,
     /// A durable message does not reach its receiver, or is refused there.
     Undelivered,
+    /// The function of an index fails for the state of the key.
+    IndexFails,
+    /// The indexes do not show a confirmed save. The detail is the lag in seconds.
+    IndexLags,
+    /// An index is being filled. The key is empty.
+    IndexFills,
     ReminderLate,
     ReminderFails,
     /// This program lacks the method of a reminder, or cannot read its arguments.
@@ -69,6 +75,9 @@ impl ActorProblem {
             Self::Crashes => "crashes",
             Self::EntriesFail => "entries_fail",
             Self::Undelivered => "undelivered",
+            Self::IndexFails => "index_fails",
+            Self::IndexLags => "index_lags",
+            Self::IndexFills => "index_fills",
             Self::ReminderLate => "reminder_late",
             Self::ReminderFails => "reminder_fails",
             Self::ReminderUnreadable => "reminder_unreadable",

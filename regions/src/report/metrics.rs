@@ -17,6 +17,7 @@ const EXPIRED: &str = "quorate_leases_expired_total";
 const MOVES: &str = "quorate_moves_total";
 const REFUSED: &str = "quorate_calls_refused_total";
 const EVICTED: &str = "quorate_actors_evicted_total";
+const INDEX_LAG: &str = "quorate_index_lag_seconds";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
 const ACTOR_PROBLEMS: &str = "quorate_actor_problems";
 
@@ -35,6 +36,10 @@ fn describe() {
         ACTOR_PROBLEMS,
         "Keys or methods of this name that have this kind of problem on this node."
     );
+    describe_histogram!(
+        INDEX_LAG,
+        "Time from a confirmed save until the indexes have its rows."
+    );
     describe_counter!(REFUSED, "Calls that this node has refused as overloaded.");
     describe_counter!(EVICTED, "Idle keyed actors that were ended to make room.");
     describe_counter!(EXPIRED, "Leases that this node did not renew in time.");
@@ -42,6 +47,11 @@ fn describe() {
         MOVES,
         "Singletons and shards that this node has taken over, by cause."
     );
+}
+
+/// Notes the time that the indexes of a name have taken to follow a save.
+pub(crate) fn indexed(name: &str, lag: Duration) {
+    histogram!(INDEX_LAG, "name" => name.to_owned()).record(lag);
 }
 
 /// Creates the counters with 0. Prometheus sees no increase in a counter that begins with 1.

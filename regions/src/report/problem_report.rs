@@ -58,7 +58,7 @@ impl ProblemReport {
 }
 
 impl Subject {
-    fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         let (Self::Singleton(name) | Self::Keys(name) | Self::Methods(name)) = self;
         name
     }
@@ -119,6 +119,15 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ActorProblem::Undelivered => format!(
             "{actor} keeps a message until you mend its receiver or use `quorate drop-message`: {}",
             printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
+        ),
+        ActorProblem::IndexFails => format!(
+            "{actor} is missing from an index, which is incomplete until you mend its function or the state: {detail}"
+        ),
+        ActorProblem::IndexLags => format!(
+            "the indexes lag more than {detail} s behind {actor}; check the disks of the regions, or the database"
+        ),
+        ActorProblem::IndexFills => format!(
+            "the index `{detail}` of {name} is being filled from the saved states, and is incomplete until then"
         ),
         ActorProblem::ReminderLate => format!(
             "{actor} did not finish {detail} within a minute of its time, so a handler may hang{}",

@@ -4,14 +4,16 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{AdmissionQueue, Mutex, RestoreHold, RowStore, SlotKind, StoreSlot};
+use quorate::host::{
+    AdmissionQueue, Mutex, RestoreHold, RowStore, SlotKind, StateIndexes, StoreSlot,
+};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
 use crate::hosting::LeaseStore;
 use crate::lease::{STATE_BYTES_MAX, State};
 use crate::mutations::Mutation;
-use crate::persistence::{LastRecord, RunningKey, ShardRecords, record_of, stored};
+use crate::persistence::{KeyIndexes, LastRecord, RunningKey, ShardRecords, record_of, stored};
 use crate::records::{Record, WallTime};
 use crate::sharding::lease::KeyValidity;
 use crate::sharding::observed::Observed;
@@ -24,6 +26,7 @@ pub(crate) struct KeyStore {
     /// Ends the lease of an actor that has dropped a save.
     validity: Arc<KeyValidity>,
     is_keyed: bool,
+    indexes: Option<Box<KeyIndexes>>,
 }
 
 struct Shared {
@@ -82,6 +85,7 @@ impl KeyStore {
         validity: Arc<KeyValidity>,
         is_keyed: bool,
     ) -> Self {
+        let indexes = KeyIndexes::of(&records, key);
         let shared = Arc::new(Shared {
             key: key.to_owned(),
             records,
@@ -96,6 +100,7 @@ impl KeyStore {
             hold: shard.hold.actors.clone(),
             validity,
             is_keyed,
+            indexes,
         }
     }
 
@@ -198,6 +203,10 @@ impl StateStore for KeyStore {
             .records
             .note_undelivered(&self.shared.key, problem);
         true
+    }
+
+    fn indexes(&self) -> Option<&dyn StateIndexes> {
+        Some(self.indexes.as_deref()?)
     }
 
     fn restore_hold(&self) -> Option<&RestoreHold> {

@@ -12,6 +12,7 @@
 //! - `readers`: keeps shards on nodes that can read them.
 //! - `shown_record`: a record as JSON, for an operator.
 //! - `caller`: refs and requests to the shards, from any node.
+//! - `index`: the indexes of keyed actors, as programs declare and read them.
 
 mod actors;
 mod admission;
@@ -20,6 +21,7 @@ mod caller;
 mod children;
 mod eviction;
 mod hosted_shard;
+mod index;
 mod key_action;
 mod key_spec;
 mod key_store;
@@ -44,6 +46,7 @@ pub(crate) use caller::{
 pub(crate) use children::{ChildrenFactory, OlderArguments};
 pub(crate) use eviction::RunningActors;
 pub(crate) use hosted_shard::HostedShard;
+pub use index::{Index, IndexError, IndexQuery, IndexRow};
 #[cfg(feature = "admin")]
 pub(crate) use key_action::KeyAction;
 pub(crate) use keyed::KeyedFactory;

@@ -14,8 +14,8 @@ use crate::config::StoreKind;
 use crate::hosting::{LeaseProblems, LeaseStore, Shapes, Task};
 use crate::id::{Epoch, ResourceId, shard_of};
 use crate::persistence::{
-    LeaseRows, Marker, MoveStage, ShardBackend, ShardRecords, ShardStore, StoreIdentity, Stores,
-    first_end,
+    IndexFunction, LeaseRows, Marker, MoveStage, ShardBackend, ShardRecords, ShardStore,
+    StoreIdentity, Stores, first_end,
 };
 use crate::records::{Record, ShardUsage, WallTime};
 use crate::rpc::OwnReplica;
@@ -359,6 +359,15 @@ impl ShardBackend for NodeBackend {
 
     fn view(&self, key: &str, record: &Record) -> Option<String> {
         self.actors.view(key, record)
+    }
+
+    fn indexes(&self) -> &[IndexFunction] {
+        // A restore into paused nodes leaves the indexes to the fill of the next holder.
+        if self.name.is_paused {
+            &[]
+        } else {
+            self.actors.indexes()
+        }
     }
 
     fn problems(&self) -> &LeaseProblems {

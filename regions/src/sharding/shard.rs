@@ -25,7 +25,7 @@ use crate::format::{self, FormatVersion};
 use crate::hosting::{
     Obstacle, RecordTypes, RestoreTarget, ShownEntries, TablePosition, Task, UnsentRequest,
 };
-use crate::persistence::{ShapedBytes, ShardRecords, stored};
+use crate::persistence::{IndexFunction, IndexRange, ShapedBytes, ShardRecords, stored};
 use crate::records::Record;
 
 pub(crate) use self::answers::{KeyAddress, Opened, Refused};
@@ -161,6 +161,11 @@ pub(crate) trait ShardFactory: Send + Sync + 'static {
 
     /// Returns the JSON that the spec of a key makes of its state.
     fn view(&self, key: &str, record: &Record) -> Option<String>;
+
+    /// Returns the indexes that follow the states.
+    fn indexes(&self) -> &[IndexFunction] {
+        &[]
+    }
 
     /// Returns the types of the states and arguments that this program reads.
     fn types(&self) -> RecordTypes;
@@ -337,6 +342,14 @@ impl Shard {
             let state = record.and_then(|it| it.state).map(stored);
             ShownEntries::read(state.as_ref(), Some(records.rows_of(&key)), page).await
         });
+    }
+
+    /// See [`ShardRecords::index_page`].
+    pub(crate) fn index_page(&mut self, range: IndexRange, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(
+            reply,
+            |records| async move { records.index_page(range).await },
+        );
     }
 
     /// See [`HeldShard::mark`].

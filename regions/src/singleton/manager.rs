@@ -389,6 +389,9 @@ impl SingletonManager {
             LeaseEvent::Save(state, done) => {
                 self.saves.save(cx, around, &resource, epoch, state, done);
             }
+            LeaseEvent::PreviousEpoch(done) => {
+                cx.respond(done, self.saves.previous_epoch(&resource, epoch));
+            }
             LeaseEvent::Unreadable(shapes, done) => {
                 self.moving
                     .unreadable(cx, around, &self.saves, (resource, epoch), shapes, done);

@@ -58,6 +58,8 @@ pub(crate) enum LeaseEvent {
     Stuck,
     /// Several actors of the shard have failed to start, and none has started under this lease.
     StartsFail,
+    /// The shard asks for the epoch of the holder before this one.
+    PreviousEpoch(Responder<Option<Epoch>>),
     /// An instance that starts asks for its saved state.
     Load(Responder<Result<Option<StoredState>, SaveError>>),
     /// The actor saves its state.

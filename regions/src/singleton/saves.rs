@@ -41,6 +41,9 @@ pub(super) struct Saves {
 struct LeaseState {
     saver: Saver,
     start: Start,
+    /// The epoch in the label of the start state. Each holder gives the state its own epoch in a
+    /// majority before it starts, so no holder has run between that one and this.
+    previous_epoch: Option<Epoch>,
     /// The state that was loaded or saved last.
     last: Summary,
     /// The saves under way with their versions, oldest first.
@@ -93,6 +96,7 @@ impl Saves {
         let state = LeaseState {
             saver,
             start,
+            previous_epoch: won.saved.values().flatten().map(|it| it.epoch).max(),
             last: Summary::default(),
             saving: VecDeque::new(),
         };
@@ -168,6 +172,10 @@ impl Saves {
                 .saving
                 .push_back((state.saver.save(cx.now(), saved), done));
         }
+    }
+
+    pub(super) fn previous_epoch(&mut self, resource: &ResourceId, epoch: Epoch) -> Option<Epoch> {
+        self.of(resource, epoch)?.previous_epoch
     }
 
     pub(super) fn handle_answer(

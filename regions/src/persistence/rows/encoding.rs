@@ -5,6 +5,7 @@
 //! space key               the value           an entry
 //! "d" space               empty               a dropped space, which may still have entries
 //! "s" hash(owner) space   end:u64 owner       a space row; it expires when its review is due
+//! "i", "k", "m"           see `indexes/encoding.rs`
 //! ```
 //! A number has seven bits in each character, so a space has 19 and begins below U+0004. Each byte
 //! of an entry's key is the character of that number, which keeps the order, and the size of ASCII.
@@ -106,7 +107,7 @@ pub(super) fn entry_key(row_key: &str) -> Option<Bytes> {
     characters.map(|it| u8::try_from(it).ok()).collect()
 }
 
-pub(super) fn row_record(bytes: Bytes) -> Record {
+pub(in crate::persistence) fn row_record(bytes: Bytes) -> Record {
     Record {
         state: Some(State { shape: 0, bytes }),
         ..Record::default()

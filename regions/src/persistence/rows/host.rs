@@ -42,7 +42,7 @@ pub(in crate::persistence) trait RowHost: Send + Sync + 'static {
 }
 
 impl dyn RowHost {
-    pub(super) async fn write(&self, changes: RowChanges) -> Result<(), SaveError> {
+    pub(in crate::persistence) async fn write(&self, changes: RowChanges) -> Result<(), SaveError> {
         if changes.is_empty() {
             return Ok(());
         }
@@ -50,7 +50,10 @@ impl dyn RowHost {
         self.accept(RowRequest::Write, layout.write(changes).await)
     }
 
-    pub(super) async fn get(&self, keys: Vec<String>) -> Result<Vec<Option<Record>>, SaveError> {
+    pub(in crate::persistence) async fn get(
+        &self,
+        keys: Vec<String>,
+    ) -> Result<Vec<Option<Record>>, SaveError> {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
@@ -58,7 +61,10 @@ impl dyn RowHost {
         self.accept(RowRequest::Read, layout.get(keys).await)
     }
 
-    pub(super) async fn range(&self, range: KeyRange) -> Result<RecordPage, SaveError> {
+    pub(in crate::persistence) async fn range(
+        &self,
+        range: KeyRange,
+    ) -> Result<RecordPage, SaveError> {
         let (_gate, layout) = self.enter_rows().await?;
         self.accept(RowRequest::Read, layout.range(range).await)
     }

@@ -23,7 +23,7 @@ const CLEAR_PASSES_MAX: usize = 20;
 const CLEAR_PAUSE: Duration = Duration::from_millis(250);
 
 /// The keys of rows with their new records; `None` deletes a row.
-pub(super) type RowChanges = Vec<(String, Option<Record>)>;
+pub(in crate::persistence) type RowChanges = Vec<(String, Option<Record>)>;
 
 /// The open stores of some rows.
 pub(in crate::persistence) struct RowLayout {

@@ -133,7 +133,7 @@ impl LeaseRows {
     }
 
     /// Waits until the node may copy or delete one more page.
-    pub(super) async fn page_permit(&self) -> Option<OwnedSemaphorePermit> {
+    pub(in crate::persistence) async fn page_permit(&self) -> Option<OwnedSemaphorePermit> {
         let permits = Arc::clone(&self.stores.upgrade()?.page_permits);
         permits.acquire_owned().await.ok()
     }

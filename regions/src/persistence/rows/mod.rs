@@ -23,8 +23,9 @@ mod singleton;
 pub(super) use cleaner::RowCleaner;
 #[cfg(feature = "admin")]
 pub(crate) use encoding::restored_space;
-pub(super) use encoding::shard_of_rows;
+pub(super) use encoding::{row_record, shard_of_rows};
+pub(super) use host::RowHost;
 pub(crate) use last_record::{LastRecord, SaveFacts};
-pub(super) use layout::RowLayout;
+pub(super) use layout::{RowChanges, RowLayout};
 pub(crate) use lease_rows::LeaseRows;
 pub(crate) use singleton::SingletonRows;

@@ -5,11 +5,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{RestoreHold, RowStore, drop_unsent};
+use quorate::host::{RestoreHold, RowStore, StateIndexes, drop_unsent};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 
 use crate::lease::{STATE_BYTES_MAX, State};
-use crate::persistence::{record_of, stored};
+use crate::mutations::Mutation;
+use crate::persistence::{KeyIndexes, is_blank, record_of, stored};
 use crate::records::Record;
 use crate::sharding::key_store::DueTimes;
 use crate::sharding::readers::ShardData;
@@ -25,6 +26,7 @@ struct OutboxStore {
     arguments: Option<State>,
     /// False for the state that a stopped child has left.
     has_due_reminders: bool,
+    indexes: Option<Box<KeyIndexes>>,
 }
 
 impl ShardActors {
@@ -34,18 +36,20 @@ impl ShardActors {
         key: &str,
         rest: fn(StoredState) -> Option<StoredState>,
     ) -> Result<(), SaveError> {
-        let last = self.data.records.last(key).await?;
-        let state = last.and_then(|it| it.state).map(stored);
-        let Some(rest) = state.and_then(rest) else {
-            return self.data.records.delete(key).await;
-        };
-        if rest.has_outbox() {
+        let records = &self.data.records;
+        let last = records.last(key).await?.unwrap_or_default();
+        let is_indexed = records.has_index_rows(&last) && !Mutation::IndexesForgotten.is_planted();
+        let mut rest = record_of(last.state.map(stored).and_then(rest), None);
+        if is_indexed {
+            rest = records.with_index_change(rest);
+        }
+        if is_blank(&rest) {
+            return records.delete(key).await;
+        }
+        if DueTimes::of(&rest).has_outbox {
             self.deliver_outbox(key);
         }
-        self.data
-            .records
-            .save(key, record_of(Some(rest), None), None)
-            .await?;
+        records.save(key, rest, None).await?;
         self.data.store.problems.table().note_deletion(key);
         Ok(())
     }
@@ -92,6 +96,7 @@ impl ShardActors {
             lifetime: lifetime.map(Duration::from_millis),
             arguments: record.arguments.clone(),
             has_due_reminders: is_keyed || record.arguments.is_some(),
+            indexes: KeyIndexes::of(&self.data.records, key),
         })
     }
 }
@@ -135,6 +140,10 @@ impl StateStore for OutboxStore {
 
     fn clock(&self) -> Arc<dyn WallClock> {
         self.data.store.clock()
+    }
+
+    fn indexes(&self) -> Option<&dyn StateIndexes> {
+        Some(self.indexes.as_deref()?)
     }
 
     fn restore_hold(&self) -> Option<&RestoreHold> {

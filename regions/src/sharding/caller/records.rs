@@ -11,7 +11,7 @@ use crate::config::StoreKind;
 use crate::format;
 use crate::hosting::{ShownEntries, TablePosition, UnsentAnswer, UnsentRequest};
 use crate::id::{ResourceId, shard_of};
-use crate::persistence::{KeyPage, ShardStorage, ViewedRecord};
+use crate::persistence::{IndexRange, IndexedPage, KeyPage, ShardStorage, ViewedRecord};
 use crate::records::Record;
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::keyed::too_long;
@@ -85,6 +85,19 @@ impl NamedRecords {
             Some(Ok(record)) => Ok(record),
             None | Some(Err(SaveError::InDoubt)) => self.record(key).await,
             Some(Err(error)) => Err(ReadError::Store(Refused::from(error).reason())),
+        }
+    }
+
+    /// Returns the first rows that one shard has in a range; `None` if its index is not complete.
+    pub(in crate::sharding) async fn index_page(
+        &self,
+        shard: usize,
+        range: &IndexRange,
+    ) -> Result<Option<IndexedPage>, ReadError> {
+        let holder = &self.holders[shard];
+        match read(|timeout| holder.index_page(range.clone()).timeout(timeout)).await {
+            Err(ReadError::OldRelease) => Ok((!range.needs_complete).then(IndexedPage::default)),
+            page => page,
         }
     }
 

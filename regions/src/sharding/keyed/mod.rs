@@ -31,7 +31,8 @@ use super::name::HostedName;
 use super::readers::ShardData;
 use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, Refused, ShardFactory};
 use crate::hosting::{Obstacle, RecordTypes, Task};
-use crate::persistence::stored;
+use crate::id::Epoch;
+use crate::persistence::{IndexFunction, stored};
 use crate::records::{Agenda, Record, WallTime};
 use crate::report::ActorProblem;
 
@@ -49,6 +50,7 @@ pub(crate) struct KeyedFactory {
     pub(crate) log: Arc<SharedLog>,
     pub(crate) spec: MakeSpec,
     pub(crate) state_types: fn() -> StoredTypes,
+    pub(crate) indexes: Vec<IndexFunction>,
     pub(crate) system: System,
     pub(crate) running: Arc<RunningActors>,
 }
@@ -63,6 +65,10 @@ impl ShardFactory for KeyedFactory {
             states: (self.state_types)().in_system(&self.system),
             arguments: None,
         }
+    }
+
+    fn indexes(&self) -> &[IndexFunction] {
+        &self.indexes
     }
 
     fn lifetime(&self, key: &str) -> Option<Duration> {
@@ -108,6 +114,9 @@ impl ShardFactory for KeyedFactory {
             data.records
                 .spawn(driver.run(Arc::clone(name), Arc::clone(&data), act));
         }
+        if !name.is_paused {
+            data.records.spawn(Arc::clone(&shard).keep_indexes());
+        }
         shard
     }
 }
@@ -143,6 +152,9 @@ impl KeyedShard {
         let mut spec = caught(|| (self.spec)(key))?;
         if spec.has_store() && spec.lifetime().is_some() {
             return Err("its spec has both `forget_after` and a store of its own, in which the cluster deletes nothing; remove one of them".to_owned());
+        }
+        if spec.has_store() && self.data().records.has_indexes() {
+            return Err("its spec has a store of its own, whose states no index can follow; remove the store or the index".to_owned());
         }
         let policy = spec.policy_mut();
         policy.restart = Restart::Transient;
@@ -259,6 +271,23 @@ impl KeyedShard {
             self.actors.note_asleep(DueTimes::of(record));
         }
         true
+    }
+
+    /// Fills the indexes, and has the changes delivered that the ends of lifetimes leave.
+    async fn keep_indexes(self: Arc<Self>) {
+        let ShardData {
+            records,
+            store,
+            lease,
+            ..
+        } = self.data();
+        records.opened().await;
+        let previous = store.previous_epoch().await;
+        records.spawn(Arc::clone(records).fill_indexes(Epoch(lease.epoch()), previous));
+        while records.has_indexes() {
+            records.unattended_index_change().await;
+            self.actors.find_outboxes();
+        }
     }
 
     /// Passes a release to the actor of a key, or changes the record if none runs (D6).

@@ -8,6 +8,8 @@ use futures_util::future::join_all;
 use quorate::SaveError;
 
 use crate::hosting::{KeyResult, RestoreTarget, Task};
+use crate::mutations::Mutation;
+use crate::persistence::is_blank;
 use crate::records::Record;
 use crate::sharding::key_store::DueTimes;
 
@@ -20,7 +22,11 @@ impl KeyedShard {
         records: &[(String, Record)],
     ) -> Result<BTreeSet<String>, SaveError> {
         let (mut turns, mut unused) = (Vec::new(), Vec::new());
-        for (key, record) in records {
+        let records = records.iter().filter(|(_, it)| !is_blank(it));
+        let records: Vec<_> = records
+            .map(|(key, it)| (key, self.indexed(it.clone())))
+            .collect();
+        for (key, record) in &records {
             if let Some(turn) = self.actors.turns.try_lock(key)
                 && !self.actors.has(key)
             {
@@ -53,10 +59,19 @@ impl KeyedShard {
         let is_free = self.actors.make_way(&key, &record, replaces).await?;
         if is_free {
             self.actors
-                .save_restored(&key, record, self.lifetime(&key))
+                .save_restored(&key, self.indexed(record), self.lifetime(&key))
                 .await?;
         }
         Ok(is_free)
+    }
+
+    /// Returns a record of a backup, such that the indexes follow it.
+    fn indexed(&self, record: Record) -> Record {
+        if Mutation::IndexesMissRestore.is_planted() {
+            record
+        } else {
+            self.actors.data.records.with_index_change(record)
+        }
     }
 }
 

@@ -297,6 +297,7 @@ impl Reporter {
                 StoreRequest::Load(done) => LeaseEvent::Load(done.into()),
                 StoreRequest::Save(state, done) => LeaseEvent::Save(state, done.into()),
                 StoreRequest::MoveToReader(of, done) => LeaseEvent::Unreadable(of, done.into()),
+                StoreRequest::PreviousEpoch(done) => LeaseEvent::PreviousEpoch(done.into()),
                 StoreRequest::StartsFail => LeaseEvent::StartsFail,
             }))
         }

@@ -1,0 +1,200 @@
+//! The rows of indexes in a shard of rows, and the writes that change those of a key. Pure code.
+//! These bytes are stored for ever.
+//!
+//! ```text
+//! key                             state
+//! "i" index position              the archive of the value     a row; the index has 16 hex digits
+//! "k" actor's key                 a `RowList`                  all rows of one key
+//! "m"                             a `FillRecord`               the indexes that are complete
+//! position = key NUL actor's key
+//! ```
+//! Each byte of an encoded key is the character of that number, which keeps the order.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate::SaveError;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::format::{self, FormatVersion};
+use crate::id::{Epoch, hash};
+use crate::mutations::Mutation;
+use crate::persistence::rows::{RowChanges, row_record};
+use crate::records::Record;
+
+/// The beginning of the keys of all lists, and the first key beyond them.
+pub(super) const LISTS: &str = "k";
+pub(super) const LISTS_END: &str = "l";
+pub(super) const FILL_KEY: &str = "m";
+
+/// The hash of the name, the version and the types of an index. Any change makes another index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct IndexId(pub(crate) u64);
+
+/// The rows of one key in all indexes, by their keys without that of the actor (X3).
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct RowList {
+    /// Whether any of these rows may be missing, or have another value.
+    is_changing: bool,
+    rows: BTreeMap<String, Vec<u8>>,
+}
+
+/// The indexes that had the rows of all keys under one holder (X5).
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct FillRecord {
+    pub(super) epoch: Epoch,
+    pub(super) filled: BTreeSet<IndexId>,
+    /// Whether the last pass began when no earlier save could still appear, and left no other rows.
+    pub(super) is_final: bool,
+}
+
+/// The three writes of an update, each of which waits for the confirmation of the one before.
+pub(super) type Steps = [RowChanges; 3];
+
+impl IndexId {
+    pub(crate) fn of(name: &str, version: u32, schema: &str) -> Self {
+        Self(hash(&[name, &version.to_string(), schema]))
+    }
+
+    pub(super) fn prefix(self) -> String {
+        format!("i{:016x}", self.0)
+    }
+}
+
+impl RowList {
+    pub(super) fn key(actor: &str) -> String {
+        format!("{LISTS}{actor}")
+    }
+
+    pub(super) fn insert(&mut self, index: IndexId, key: &[u8], value: Vec<u8>) {
+        self.rows
+            .insert(index.prefix() + &row_position(key, ""), value);
+    }
+
+    /// Adds the writes that lead from this stored list to a new one.
+    pub(super) fn change_to(
+        self,
+        new: &Self,
+        actor: &str,
+        steps: &mut Steps,
+    ) -> Result<(), SaveError> {
+        let is_settled = !self.is_changing || Mutation::TrustsChangingList.is_planted();
+        if is_settled && self.rows == new.rows {
+            return Ok(());
+        }
+        let keys = self.rows.keys().chain(new.rows.keys());
+        let changing = Self {
+            is_changing: true,
+            rows: keys.map(|it| (it.clone(), Vec::new())).collect(),
+        };
+        let [before, rows, after] = steps;
+        if !Mutation::ListsRowsLate.is_planted() {
+            before.push((Self::key(actor), Some(encode(&changing)?)));
+        }
+        for key in changing.rows.keys() {
+            let value = new.rows.get(key);
+            if !is_settled || self.rows.get(key) != value {
+                rows.push((
+                    format!("{key}{actor}"),
+                    value.map(|it| row_record(it.clone().into())),
+                ));
+            }
+        }
+        let settled = (!new.rows.is_empty()).then(|| encode(new)).transpose()?;
+        after.push((Self::key(actor), settled));
+        Ok(())
+    }
+}
+
+/// Returns the place of a row in its index.
+pub(crate) fn row_position(key: &[u8], actor: &str) -> String {
+    let key = key.iter().copied().map(char::from);
+    key.chain(['\0']).chain(actor.chars()).collect()
+}
+
+/// Undoes [`row_position`]. `decode` takes a key off its input.
+pub(crate) fn split_position<K>(
+    position: &str,
+    decode: impl FnOnce(&mut &[u8]) -> Option<K>,
+) -> Option<(K, String)> {
+    let bytes: Vec<_> = position
+        .chars()
+        .map_while(|it| u8::try_from(it).ok())
+        .collect();
+    let mut rest = &bytes[..];
+    let key = decode(&mut rest)?;
+    Some((
+        key,
+        position
+            .chars()
+            .skip(bytes.len() - rest.len() + 1)
+            .collect(),
+    ))
+}
+
+pub(super) fn encode(value: &impl Serialize) -> Result<Record, SaveError> {
+    let bytes = format::encode(FormatVersion::PAGES, value);
+    Ok(row_record(
+        bytes
+            .map_err(|it| SaveError::Failed(it.to_string()))?
+            .into(),
+    ))
+}
+
+pub(super) fn decode<T: DeserializeOwned>(record: Option<Record>) -> Result<Option<T>, SaveError> {
+    let decoded = record
+        .and_then(|it| it.state)
+        .map(|it| format::decode(&it.bytes));
+    let unreadable = |why| SaveError::Failed(format!("a row of the indexes cannot be read: {why}"));
+    Ok(decoded
+        .transpose()
+        .map_err(unreadable)?
+        .map(|(_, value)| value))
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate::host::{decode_key, encode_key};
+
+    use super::*;
+
+    #[test]
+    fn positions_are_ordered_by_key_and_then_by_actor() {
+        let rows = [
+            ("", "\u{ff}"),
+            ("\0", ""),
+            ("a", "\0"),
+            ("a", "z"),
+            ("a", "日"),
+            ("a\0", "a"),
+            ("é", ""),
+        ];
+        let positions = rows.map(|(key, actor)| row_position(&encode_key(key), actor));
+        assert!(positions.is_sorted());
+        for ((key, actor), position) in rows.into_iter().zip(positions) {
+            let split = split_position(&position, decode_key::<String>);
+            assert_eq!(split, Some((key.to_owned(), actor.to_owned())));
+        }
+    }
+
+    #[test]
+    fn rows_keep_their_bytes() {
+        let (mut list, mut steps) = (RowList::default(), Steps::default());
+        list.insert(IndexId(0xab), &[0x21, 0xff], vec![7]);
+        RowList::default()
+            .change_to(&list, "ann", &mut steps)
+            .unwrap();
+        let key = "i00000000000000ab!ÿ\0";
+        let listed =
+            |is_changing, value: &[u8]| [&[4, is_changing, 1, 21], key.as_bytes(), value].concat();
+        let expected = [
+            ("kann".to_owned(), listed(1, &[0])),
+            (format!("{key}ann"), vec![7]),
+            ("kann".to_owned(), listed(0, &[1, 7])),
+        ];
+        assert_eq!(
+            steps,
+            expected.map(|(key, it)| vec![(key, Some(row_record(it.into())))])
+        );
+    }
+}

@@ -1,0 +1,92 @@
+//! Reads a range of one index in one shard (X6). Nodes exchange these types, so their fields must
+//! stay as they are.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use quorate::{SaveError, message};
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use super::encoding::IndexId;
+use crate::persistence::ShardRecords;
+use crate::persistence::rows::RowHost;
+use crate::records::{KeyRange, PAGE_KEYS_MAX};
+
+/// The time for which a read waits for an incomplete index. A small one is filled within that.
+const FILL_WAIT: Duration = Duration::from_secs(3);
+/// The most characters of a bound that are compared. No position is longer.
+const POSITION_CHARS_MAX: usize = 2_048;
+
+/// The positions from `from` up to `to`, which is not among them.
+#[message]
+#[derive(Clone)]
+pub(crate) struct IndexRange {
+    pub(crate) index: u64,
+    pub(crate) from: String,
+    pub(crate) to: String,
+    pub(crate) is_reversed: bool,
+    pub(crate) limit: u16,
+    pub(crate) needs_complete: bool,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct IndexedPage {
+    /// The positions and the values. There may be none although more follow.
+    pub(crate) rows: Vec<(String, Vec<u8>)>,
+    /// The last position that the page covers; `None` if it covers the range.
+    pub(crate) last: Option<String>,
+}
+
+impl ShardRecords {
+    /// Returns the first rows of a range; `None` if the index is not complete, and must be.
+    pub(crate) async fn index_page(
+        &self,
+        range: IndexRange,
+    ) -> Result<Option<IndexedPage>, SaveError> {
+        let id = IndexId(range.index);
+        if self.backend.indexes().iter().all(|it| it.id != id) {
+            return Ok((!range.needs_complete).then(IndexedPage::default));
+        }
+        if range.needs_complete && !self.becomes_complete(id).await? {
+            return Ok(None);
+        }
+        let (host, prefix): (&dyn RowHost, _) = (self, id.prefix());
+        let key = |bound: &str| {
+            prefix
+                .chars()
+                .chain(bound.chars().take(POSITION_CHARS_MAX))
+                .collect()
+        };
+        let (from, to): (String, String) = (key(&range.from), key(&range.to));
+        if from >= to {
+            return Ok(Some(IndexedPage::default()));
+        }
+        let page = host.range(KeyRange {
+            from,
+            to,
+            is_reversed: range.is_reversed,
+            limit: range.limit.clamp(1, PAGE_KEYS_MAX as u16),
+        });
+        let page = page.await?;
+        let position = |key: &str| key.get(prefix.len()..).unwrap_or_default().to_owned();
+        let rows = page.records.into_iter();
+        let rows = rows.filter_map(|(key, it)| Some((position(&key), it.state?.bytes.into())));
+        Ok(Some(IndexedPage {
+            rows: rows.collect(),
+            last: page.last.as_deref().map(position),
+        }))
+    }
+
+    async fn becomes_complete(&self, id: IndexId) -> Result<bool, SaveError> {
+        let mut filled = self.indexes.filled.subscribe();
+        let has_all = filled.wait_for(|it| it.as_ref().is_some_and(|it| it.contains(&id)));
+        if timeout(FILL_WAIT, has_all).await.is_ok() {
+            let failing = self.indexes.failing.lock();
+            return Ok(failing.get(&id).is_none_or(BTreeSet::is_empty));
+        }
+        // A holder that has not read the fill record yet may still find the index complete.
+        let is_known = self.indexes.filled.borrow().is_some();
+        self.if_valid(is_known.then_some(false).ok_or(SaveError::InDoubt)?)
+    }
+}

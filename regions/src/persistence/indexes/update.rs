@@ -1,0 +1,180 @@
+//! Brings the rows of some keys up to date with their confirmed states (X3, X4).
+
+use std::collections::BTreeSet;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use quorate::host::StateIndexes;
+use quorate::{SaveError, StoredState};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::encoding::{IndexId, RowList, Steps, decode};
+use super::state_of;
+use crate::backoff::Backoff;
+use crate::persistence::rows::RowHost;
+use crate::persistence::{ShardRecords, stored};
+use crate::records::Record;
+use crate::report::{ActorProblem, metrics};
+
+/// The pause after a failed update. It doubles up to the maximum.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(30));
+/// The lag from which the status names a key. It names the lag again each time that has doubled.
+const LAG_REPORTED: Duration = Duration::from_secs(10);
+/// The most records that one update loads at once, if it must load them one by one.
+const LOADS_MAX: usize = 16;
+/// The most keys that are remembered as failing for one index. Each is tried again and again.
+const FAILING_MAX: usize = 64;
+
+/// The indexes of one key, as its actor and its courier use them.
+pub(crate) struct KeyIndexes {
+    records: Arc<ShardRecords>,
+    key: String,
+}
+
+impl KeyIndexes {
+    pub(crate) fn of(records: &Arc<ShardRecords>, key: &str) -> Option<Box<Self>> {
+        records.has_indexes().then(|| {
+            let (records, key) = (Arc::clone(records), key.to_owned());
+            Box::new(Self { records, key })
+        })
+    }
+
+    /// Makes one attempt in a task of its own, which the end of the actor does not cut short.
+    async fn attempt(&self) -> bool {
+        let (records, key) = (Arc::clone(&self.records), self.key.clone());
+        let (done, result) = oneshot::channel();
+        let _permit = self.records.indexes.updates.acquire().await;
+        self.records.spawn(async move {
+            drop(done.send(records.update_indexes(vec![key], false).await));
+        });
+        matches!(result.await, Ok(Ok(failing)) if failing.is_empty())
+    }
+
+    async fn keep_trying(&self) {
+        let mut backoff = BACKOFF;
+        while !self.attempt().await {
+            sleep(backoff.next_pause()).await;
+        }
+    }
+}
+
+impl StateIndexes for KeyIndexes {
+    fn differ(&self, old: Option<&StoredState>, new: Option<&StoredState>) -> bool {
+        self.records.rows_differ(old, new)
+    }
+
+    fn update(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            let (began, problems) = (Instant::now(), self.records.backend.problems());
+            let (mut trying, mut lag) = (pin!(self.keep_trying()), LAG_REPORTED);
+            while timeout_at(began + lag, &mut trying).await.is_err() {
+                let seconds = Some(lag.as_secs().to_string());
+                problems
+                    .table()
+                    .set(ActorProblem::IndexLags, &self.key, seconds);
+                lag *= 2;
+            }
+            problems
+                .table()
+                .set(ActorProblem::IndexLags, &self.key, None);
+            metrics::indexed(problems.name(), began.elapsed());
+        })
+    }
+}
+
+impl ShardRecords {
+    /// Updates the rows of keys, which are distinct and in order. `is_pass` says that few of them
+    /// have changes. Returns the indexes whose function has failed; they get no rows of that key.
+    pub(super) async fn update_indexes(
+        &self,
+        keys: Vec<String>,
+        is_pass: bool,
+    ) -> Result<BTreeSet<IndexId>, SaveError> {
+        let mut turns = Vec::new();
+        for key in &keys {
+            turns.push(self.indexes.locks.lock(key).await);
+        }
+        // The states are read under the locks, or an older one could overwrite the rows of a newer.
+        let records = self.confirmed_records(&keys, is_pass).await?;
+        let host: &dyn RowHost = self;
+        let lists = host.get(keys.iter().map(|it| RowList::key(it)).collect());
+        let (mut steps, mut failing) = (Steps::default(), BTreeSet::new());
+        for ((key, record), list) in keys.iter().zip(records).zip(lists.await?) {
+            let new = self.rows_of_record(key, &record.unwrap_or_default(), &mut failing);
+            let list: RowList = decode(list)?.unwrap_or_default();
+            list.change_to(&new, key, &mut steps)?;
+        }
+        for changes in steps {
+            host.write(changes).await?;
+        }
+        Ok(failing)
+    }
+
+    /// Returns records whose rows cannot be lost any more. A page may have an unconfirmed record,
+    /// but without an outbox that has the rows of the confirmed one.
+    async fn confirmed_records(
+        &self,
+        keys: &[String],
+        is_pass: bool,
+    ) -> Result<Vec<Option<Record>>, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        let mut paged = vec![None; keys.len()];
+        if is_pass && self.has_pages(&layout) {
+            let records = layout.store.load_many(keys.to_vec()).await?;
+            paged = records
+                .into_iter()
+                .map(|it| (!has_outbox(it.as_ref())).then_some(it))
+                .collect();
+        }
+        let layout = &layout;
+        let loads = stream::iter(paged.into_iter().enumerate()).map(|(index, paged)| async move {
+            match paged {
+                Some(record) => Ok(record),
+                None => layout.peek(&keys[index]).await,
+            }
+        });
+        self.if_valid(loads.buffered(LOADS_MAX).try_collect().await?)
+    }
+
+    /// Runs the functions of all indexes, and notes those that fail.
+    fn rows_of_record(
+        &self,
+        key: &str,
+        record: &Record,
+        failed: &mut BTreeSet<IndexId>,
+    ) -> RowList {
+        let (state, mut list, mut problem) = (state_of(record), RowList::default(), None);
+        for index in self.backend.indexes() {
+            let rows = index.rows_of(state.as_ref());
+            let mut failing = self.indexes.failing.lock();
+            let failing = failing.entry(index.id).or_default();
+            match rows {
+                Ok(rows) => {
+                    failing.remove(key);
+                    for (row, value) in rows {
+                        list.insert(index.id, &row, value);
+                    }
+                }
+                Err(why) => {
+                    failing.extend((failing.len() < FAILING_MAX).then(|| key.to_owned()));
+                    failed.insert(index.id);
+                    problem = Some(format!("`{}` {why}", index.name));
+                }
+            }
+        }
+        let problems = self.backend.problems();
+        problems.table().set(ActorProblem::IndexFails, key, problem);
+        list
+    }
+}
+
+fn has_outbox(record: Option<&Record>) -> bool {
+    let listed = record.filter(|it| it.remind_at.is_some());
+    listed
+        .and_then(|it| it.state.clone())
+        .is_some_and(|it| stored(it).has_outbox())
+}

@@ -1,0 +1,238 @@
+//! [`IndexQuery`]: reads the rows of an index by key or by range, from the holders of all shards.
+
+use std::borrow::Borrow;
+use std::fmt;
+use std::marker::PhantomData;
+use std::ops::{Bound, RangeBounds};
+
+use futures_util::future::{BoxFuture, try_join_all};
+use quorate::host::{BorrowedKey, decode_key, decode_value, encode_key};
+use quorate::message::Storable;
+use quorate::{Actor, System, TableKey};
+
+use super::Index;
+use super::merge::Merge;
+use crate::persistence::{IndexRange, row_position, split_position};
+use crate::sharding::caller::{KeyedActors, NamedRecords, ReadError};
+
+/// The most rows that one read returns.
+const ROWS_MAX: usize = 65_536;
+/// A position that is greater than each row's.
+const END: &str = "\u{100}";
+
+/// A read of an [`Index`], which runs when it is awaited. [`KeyedActors::index`] returns it.
+///
+/// Rows come in the order of their keys, and then of their actors' keys. A result is no snapshot:
+/// an actor whose row is just changing may be in it with the old row, the new one, both or neither.
+///
+/// Each read asks the holders of all 64 shards, and waits up to 30 s for one that moves.
+#[must_use = "an index is read by `.await`"]
+pub struct IndexQuery<K, V> {
+    query: UntypedQuery,
+    rows: PhantomData<fn(K) -> (K, V)>,
+}
+
+struct UntypedQuery {
+    source: Result<(NamedRecords, System), String>,
+    range: IndexRange,
+    limit: usize,
+    after: Option<String>,
+}
+
+/// One row of an [`Index`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct IndexRow<K, V> {
+    /// The key that the index's function has given.
+    pub key: K,
+    /// The key of the actor whose state has this row.
+    pub actor: String,
+    /// The value that the index's function has given.
+    pub value: V,
+}
+
+/// Reasons why an index was not read. Nothing has changed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum IndexError {
+    /// Rows may be missing. The index is being filled, or its function fails for some state, or a
+    /// node runs a program without this version of it. `quorate status` names the first two.
+    Incomplete,
+    /// The range has more than 65,536 rows. Read it in pages.
+    TooManyRows,
+    /// A shard did not answer, for this reason.
+    Unavailable(ReadError),
+}
+
+impl<A: Actor> KeyedActors<A> {
+    /// Returns a read of all rows of an index, which its methods narrow. The reader need not have
+    /// registered the index. A name with places has an index in each, so call [`at`](Self::at)
+    /// first.
+    pub fn index<K: TableKey, V: Storable>(&self, index: Index<K, V>) -> IndexQuery<K, V> {
+        let query = UntypedQuery {
+            source: (self.registered()).map(|it| (it.records.clone(), it.system.clone())),
+            range: IndexRange {
+                index: index.id().0,
+                from: String::new(),
+                to: END.to_owned(),
+                is_reversed: false,
+                limit: 0,
+                needs_complete: true,
+            },
+            limit: usize::MAX,
+            after: None,
+        };
+        IndexQuery {
+            query,
+            rows: PhantomData,
+        }
+    }
+}
+
+impl<K: TableKey, V: Storable> IndexQuery<K, V> {
+    /// Reads only the rows with this key.
+    pub fn get<Q: BorrowedKey + ?Sized>(mut self, key: &Q) -> Self
+    where
+        K: Borrow<Q>,
+    {
+        let key = Bound::Included(encode_key(key));
+        self.query.narrow(key.clone(), key);
+        self
+    }
+
+    /// Reads only the rows whose keys are in this range.
+    pub fn range(mut self, keys: impl RangeBounds<K>) -> Self {
+        let [start, end] = [keys.start_bound(), keys.end_bound()].map(|it| it.map(encode_key));
+        self.query.narrow(start, end);
+        self
+    }
+
+    /// Reverses the order, so that the highest key comes first.
+    pub fn rev(mut self) -> Self {
+        self.query.range.is_reversed ^= true;
+        self
+    }
+
+    /// Ends the read after so many rows. A page with fewer rows is the last one.
+    pub fn limit(mut self, rows: usize) -> Self {
+        self.query.limit = rows;
+        self
+    }
+
+    /// Begins after the row with this key and actor, which is the last row of the page before. That
+    /// row need not exist any more.
+    pub fn after<Q: BorrowedKey + ?Sized>(mut self, key: &Q, actor: &str) -> Self
+    where
+        K: Borrow<Q>,
+    {
+        self.query.after = Some(row_position(&encode_key(key), actor));
+        self
+    }
+
+    /// Returns the rows that there are, in place of [`IndexError::Incomplete`]. Some of them may
+    /// then be out of date.
+    pub fn even_if_incomplete(mut self) -> Self {
+        self.query.range.needs_complete = false;
+        self
+    }
+}
+
+impl<K: TableKey, V: Storable> IntoFuture for IndexQuery<K, V> {
+    type Output = Result<Vec<IndexRow<K, V>>, IndexError>;
+    type IntoFuture = BoxFuture<'static, Self::Output>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        let reading = self.query.read();
+        Box::pin(async move {
+            let (rows, system) = reading.await?;
+            let decode = |(position, value): (String, _)| {
+                let (key, actor) = split_position(&position, decode_key)?;
+                let value = decode_value(&system, value)?;
+                Some(IndexRow { key, actor, value })
+            };
+            let rows: Option<_> = rows.into_iter().map(decode).collect();
+            let damaged = || ReadError::Damaged("a row of the index cannot be decoded".to_owned());
+            rows.ok_or_else(|| IndexError::Unavailable(damaged()))
+        })
+    }
+}
+
+/// The positions and values of some rows, and the system for which they are decoded.
+type EncodedRows = (Vec<(String, Vec<u8>)>, System);
+
+impl UntypedQuery {
+    fn narrow(&mut self, start: Bound<Vec<u8>>, end: Bound<Vec<u8>>) {
+        let first = |key: &[u8]| row_position(key, "");
+        let beyond =
+            |key: &[u8]| first(key).strip_suffix('\0').unwrap_or_default().to_owned() + "\u{1}";
+        match start {
+            Bound::Included(key) => self.begin_at(first(&key)),
+            Bound::Excluded(key) => self.begin_at(beyond(&key)),
+            Bound::Unbounded => {}
+        }
+        match end {
+            Bound::Included(key) => self.end_before(beyond(&key)),
+            Bound::Excluded(key) => self.end_before(first(&key)),
+            Bound::Unbounded => {}
+        }
+    }
+
+    fn begin_at(&mut self, position: String) {
+        self.range.from = position.max(std::mem::take(&mut self.range.from));
+    }
+
+    fn end_before(&mut self, position: String) {
+        self.range.to = position.min(std::mem::take(&mut self.range.to));
+    }
+
+    fn read(mut self) -> BoxFuture<'static, Result<EncodedRows, IndexError>> {
+        match self.after.take() {
+            Some(last) if self.range.is_reversed => self.end_before(last),
+            Some(last) => self.begin_at(last + "\0"),
+            None => {}
+        }
+        Box::pin(async move {
+            let unregistered = |why| IndexError::Unavailable(ReadError::Store(why));
+            let (records, system) = self.source.map_err(unregistered)?;
+            let (limit, records) = (self.limit.min(ROWS_MAX + 1), &records);
+            let mut merge = Merge::new(self.range, limit, records.holders().len());
+            loop {
+                let pages = merge
+                    .requests()
+                    .into_iter()
+                    .map(|(shard, range)| async move {
+                        let page = records.index_page(shard, &range).await;
+                        let page = page.map_err(IndexError::Unavailable)?;
+                        Ok((shard, page.ok_or(IndexError::Incomplete)?))
+                    });
+                match try_join_all(pages).await? {
+                    pages if pages.is_empty() => break,
+                    pages => merge.handle_pages(pages),
+                }
+            }
+            let rows = Some(merge.into_rows()).filter(|it| it.len() <= ROWS_MAX);
+            Ok((rows.ok_or(IndexError::TooManyRows)?, system))
+        })
+    }
+}
+
+impl fmt::Display for IndexError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Incomplete => f.write_str(
+                "the index is not complete; try again, see `quorate status`, and check that each node \
+                 which runs these actors registers this version of the index",
+            ),
+            Self::TooManyRows => write!(f, "the range has more than {ROWS_MAX} rows; read it by `limit` and `after`"),
+            Self::Unavailable(error) => write!(f, "the index was not read: {error}"),
+        }
+    }
+}
+
+impl std::error::Error for IndexError {}
+
+impl<K, V> fmt::Debug for IndexQuery<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("IndexQuery")
+    }
+}
