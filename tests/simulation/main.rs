@@ -8,6 +8,7 @@
 //! - `backups`: the same for backups and restores.
 //! - `handlers`: the same for methods that fail in each possible way.
 //! - `effects`: the same for work outside of the cluster, and its answers.
+//! - `indexes`: the same for the rows that follow the states of keyed actors.
 //! - `disks`: damaged and failing disks, and the repair of a node.
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `overload`: more calls than a node can answer.
@@ -28,6 +29,7 @@ mod disks;
 mod effects;
 mod handlers;
 mod history;
+mod indexes;
 mod journal;
 mod live;
 mod moves;

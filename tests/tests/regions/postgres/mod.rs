@@ -3,6 +3,7 @@
 mod certificates;
 mod failing_methods;
 mod failures;
+mod indexes;
 mod isolation;
 mod json_view;
 mod locks;

@@ -1,0 +1,127 @@
+//! Reads by key, by range and in pages, in places, and at a distance.
+
+use quorate_regions::testing::TestCluster;
+use quorate_regions::{Index, IndexError, IndexQuery};
+use tokio::time::{Instant, sleep};
+
+use super::{
+    Details, MS, PHOTOS, SECOND, TAGGED, far_regions, one_node, run, tag, tag_many, tagged,
+    with_indexes,
+};
+
+async fn read(query: IndexQuery<u8, ()>) -> Vec<(u8, String)> {
+    let rows = query.await.expect("it is complete").into_iter();
+    rows.map(|it| (it.key, it.actor)).collect()
+}
+
+#[test]
+fn keys_ranges_and_pages_have_the_rows_of_all_shards_in_order() {
+    run(async || {
+        let cluster = one_node(with_indexes).await?;
+        let node = cluster.node("east", 0);
+        tag_many(node, 200).await?;
+        // One shard has far more of these rows than it is asked for at first.
+        tag(node, "many", &(100..=255).collect::<Vec<_>>()).await?;
+        sleep(SECOND).await;
+        let mut all: Vec<_> = (0..200).map(|it| (it % 10, format!("{it:03}"))).collect();
+        all.sort();
+        all.extend((100..=255).map(|it| (it, "many".to_owned())));
+        let index = || node.keyed(PHOTOS).index(TAGGED);
+
+        assert_eq!(read(index()).await, all);
+        assert_eq!(read(index().get(&3)).await, all[60..80]);
+        assert_eq!(read(index().get(&50)).await, []);
+        assert_eq!(read(index().range(1..3)).await, all[20..60]);
+        assert_eq!(read(index().range(9..=100)).await, all[180..201]);
+        assert_eq!(read(index().range(255..)).await, all[355..]);
+        assert_eq!(read(index().limit(0)).await, []);
+        for is_reversed in [false, true] {
+            let page = || if is_reversed { index().rev() } else { index() }.limit(50);
+            let mut rows = read(page()).await;
+            while let Some((key, actor)) = rows.last().filter(|_| rows.len() % 50 == 0) {
+                rows.extend(read(page().after(key, actor)).await);
+            }
+            assert_eq!(rows, all);
+            all.reverse();
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn an_index_shows_a_save_within_half_a_second_at_a_distance() {
+    run(async || {
+        let cluster = far_regions().await?;
+        let node = cluster.node("east", 0);
+        tag(node, "a", &[1]).await?;
+        sleep(10 * SECOND).await;
+        node.keyed(PHOTOS).get("a").details().await?;
+        let began = Instant::now();
+        tag(node, "a", &[2]).await?;
+        assert!(
+            began.elapsed() < 72 * MS,
+            "the save has waited for the index"
+        );
+        while tagged(node).await? != [(2, "a".to_owned())] {
+            sleep(10 * MS).await;
+        }
+        println!("the index shows the save after {:?}", began.elapsed());
+        assert!(began.elapsed() < 500 * MS, "{:?}", began.elapsed());
+        Ok(())
+    });
+}
+
+#[test]
+fn each_place_has_its_own_rows_and_a_regional_place_keeps_them_in_its_region() {
+    run(async || {
+        let regions = [("east", 1), ("west", 1), ("north", 1)];
+        let configure = |it: quorate_regions::config::ConfigBuilder| {
+            it.set("singletons.photos.scope", "region")
+        };
+        let cluster = TestCluster::start_with(&regions, configure, with_indexes).await?;
+        cluster.settle().await?;
+        let photos = cluster.node("east", 0).keyed(PHOTOS);
+        sleep(10 * SECOND).await;
+        let mut counts = cluster.row_counts("photos").await;
+        photos.at("west").get("a").tag(1, vec![7]).await??;
+        sleep(SECOND).await;
+        assert_eq!(
+            read(photos.at("west").index(TAGGED)).await,
+            [(7, "a".to_owned())]
+        );
+        assert_eq!(read(photos.index(TAGGED)).await, []);
+        // The photo has a row in each index, and their list.
+        *counts.get_mut("west").expect("it runs") += 3;
+        assert_eq!(cluster.row_counts("photos").await, counts);
+        Ok(())
+    });
+}
+
+#[test]
+fn an_index_that_no_node_keeps_is_incomplete_and_never_empty() {
+    run(async || {
+        let cluster = one_node(with_indexes).await?;
+        let photos = cluster.node("east", 0).keyed(PHOTOS);
+        assert_eq!(
+            photos.index(TAGGED.version(2)).await,
+            Err(IndexError::Incomplete)
+        );
+        let wider: Index<u16> = Index::new("tagged");
+        assert_eq!(photos.index(wider).await, Err(IndexError::Incomplete));
+        Ok(())
+    });
+}
+
+#[test]
+fn a_node_refuses_two_indexes_with_one_name() {
+    run(async || {
+        let twice = |node| with_indexes(node).index(PHOTOS, TAGGED.version(2), |_: &Details| None);
+        let started = TestCluster::start(&[("east", 1)], twice).await;
+        let error = started.map(drop).expect_err("it is refused").to_string();
+        assert!(
+            error.contains("`tagged`") && error.contains("another index"),
+            "{error}"
+        );
+        Ok(())
+    });
+}
