@@ -163,6 +163,16 @@ impl RunningCluster {
         }
     }
 
+    /// Starts the only node again, with an index of its carts.
+    pub(super) async fn restart_with_index(&mut self) -> Outcome {
+        self.stop().await?;
+        let (file, mut command) = (self.dir.join("n0.toml"), this_program(&[])?);
+        let command = command.arg("node").arg(&file).arg("indexed");
+        self.testbed
+            .spawn(0, command, Some(file.with_extension("log")))?;
+        self.testbed.until_ready(0..1).await
+    }
+
     /// Kills the nodes. Fails if one has ended by itself.
     pub(super) async fn stop(&mut self) -> Outcome {
         self.testbed.pass(Duration::from_millis(100)).await?;

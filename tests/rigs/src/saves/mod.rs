@@ -4,6 +4,7 @@
 //! - `cost`: the callers, and the processor time and disk bytes of the servers meanwhile.
 //! - `peers`: the same saves in etcd, and as plain upserts in PostgreSQL.
 //! - `crawl`, `flood`: more keys than fit into memory, and more calls than can be answered.
+//! - `index`: the fill of an index, and its pages.
 //!
 //! `benches/README.md` has the method and the figures.
 
@@ -11,6 +12,7 @@ mod cluster;
 mod cost;
 mod crawl;
 mod flood;
+mod index;
 mod node;
 mod peers;
 
@@ -29,6 +31,7 @@ const USAGE: &str = "usage: saves MODE
   nodes                    three voters alone, and with six further nodes of each kind
   postgres DATABASE_URL    one node on an empty database of this machine, beside pgbench
   crawl KEYS [MIB]         reads each key once, on a node with at most so much memory
+  index KEYS               adds an index to so many keys, and reads pages
   flood saves|once|cpu FACTOR    sends three regions so many times their capacity";
 
 /// Runs the driver, or one of its nodes.
@@ -38,7 +41,8 @@ pub fn main() -> ExitCode {
     let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
     on_this_thread(async {
         let outcome = match arguments[..] {
-            ["node", file] => node::run(file.as_ref()).await,
+            ["node", file] => node::run(file.as_ref(), false).await,
+            ["node", file, "indexed"] => node::run(file.as_ref(), true).await,
             _ => drive(&arguments).await,
         };
         outcome.map_or_else(
@@ -63,6 +67,7 @@ async fn drive(arguments: &[&str]) -> Outcome {
         ["postgres", url] => beside_pgbench(dir, url).await,
         ["crawl", keys] => crawl::run(dir, keys.parse()?, None).await,
         ["crawl", keys, mib] => crawl::run(dir, keys.parse()?, Some(mib.parse()?)).await,
+        ["index", keys] => index::run(dir, keys.parse()?).await,
         ["flood", work, factor] => flood::run(dir, work.parse()?, factor.parse()?).await,
         _ => return Err(USAGE.into()),
     };

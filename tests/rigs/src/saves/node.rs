@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Instant;
 
+use quorate_regions::Index;
 use quorate_regions::prelude::*;
 
 use super::flood;
@@ -12,6 +13,8 @@ use crate::testbed::protocol::Output;
 use crate::testbed::stdio::{Orders, open_stdout};
 
 pub(super) static CARTS: Name<Cart> = Name::new("carts");
+/// The number with which the contents begin.
+pub(super) static BY_NUMBER: Index<u64> = Index::new("by-number");
 /// A singleton that nobody floods.
 pub(super) static BYSTANDER: Name<Cart> = Name::new("bystander");
 
@@ -54,9 +57,14 @@ impl Cart {
 }
 
 /// Runs a node until the driver ends.
-pub(super) async fn run(file: &Path) -> Outcome {
+pub(super) async fn run(file: &Path, has_index: bool) -> Outcome {
     die_with_the_parent()?;
-    let builder = Cluster::builder(Config::load(file)?).keyed(CARTS, |_| Cart::spec());
+    let mut builder = Cluster::builder(Config::load(file)?).keyed(CARTS, |_| Cart::spec());
+    if has_index {
+        builder = builder.index(CARTS, BY_NUMBER, |contents: &Vec<u8>| {
+            Some((u64::from_be_bytes(*contents.first_chunk()?), ()))
+        });
+    }
     let cluster = builder.singleton(BYSTANDER, Cart::spec()).join().await?;
     let ((reports, _writing), mut orders) = (open_stdout(), Orders::open());
     reports.send(Output::Ready).await?;
