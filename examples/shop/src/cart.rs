@@ -1,13 +1,17 @@
-//! The cart of each customer: keyed actors with reminders, a table and durable sends.
+//! The cart of each customer: keyed actors with reminders, a table, durable sends and effects.
 
-use quorate::{ReadError, Table};
+use quorate::{EffectRun, GaveUp, ReadError, Saving, Table};
+use quorate_regions::Index;
 use quorate_regions::prelude::*;
 use serde::Serialize;
 
 use crate::TIMEOUT;
 use crate::invoices::{INVOICES, Invoices};
+use crate::provider::{STEP, Step};
 
 pub static CARTS: Name<Cart> = Name::new("carts");
+/// The number and the stage of each order that waits for the provider.
+pub static OPEN_ORDERS: Index<u64, Stage> = Index::new("open-orders");
 
 /// A cart is emptied so long after its last item.
 pub const ABANDONED_AFTER: Duration = Duration::from_hours(7 * 24);
@@ -33,6 +37,19 @@ pub struct Order {
     pub items: Vec<String>,
     /// The number of the invoice, which follows in a moment.
     pub invoice: Option<u64>,
+    /// `None` in an order of an earlier version.
+    pub stage: Option<Stage>,
+}
+
+#[message]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub enum Stage {
+    Paying,
+    Shipping,
+    Refunding,
+    Shipped,
+    Refunded,
+    Declined,
 }
 
 #[actor]
@@ -86,40 +103,56 @@ impl Cart {
         self.contents.orders.push(Order {
             items,
             invoice: None,
+            stage: Some(Stage::Paying),
         });
-        // The message is in the same write as the order, so no order stays without its invoice.
+        // Both are in the same write as the order, so no order stays unbilled or unpaid.
+        let payment = self.next_step(order, cx);
         let bill = self.invoices.bill(cx.me(), order);
-        cx.save_with_reply(&self.contents)
+        payment
+            .into_iter()
+            .fold(cx.save_with_reply(&self.contents), Saving::run)
             .send(bill)
             .cancel_reminder("abandon")
             .await?;
         Ok(Some(order))
     }
 
-    /// Gives an order its invoice, and moves the oldest order to the archive.
     pub(crate) async fn billed(
         &mut self,
         order: u64,
         invoice: u64,
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
-        let (first, orders) = (
-            self.contents.archived.unwrap_or(0),
-            &mut self.contents.orders,
-        );
         // The cart may have been deleted since.
-        if let Some(order) = order
-            .checked_sub(first)
-            .and_then(|it| orders.get_mut(it as usize))
-        {
+        if let Some(order) = self.contents.order(order) {
             order.invoice = Some(invoice);
         }
-        if orders.len() <= RECENT_ORDERS || orders[0].invoice.is_none() {
-            return cx.save(&self.contents).await;
-        }
-        let oldest = orders.remove(0);
-        self.contents.archived = Some(first + 1);
-        cx.save(&self.contents).put(ARCHIVE, &first, &oldest).await
+        self.save(cx).await
+    }
+
+    /// Takes the provider's answer, and asks for the next step.
+    pub(crate) async fn answered(
+        &mut self,
+        answer: Result<(u64, bool), GaveUp>,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        // Only an operator gives a step up. Its order then stays among the open ones.
+        let Ok((number, has_agreed)) = answer else {
+            return Ok(());
+        };
+        let Some(order) = self.contents.order(number) else {
+            return Ok(());
+        };
+        order.stage = Some(match (order.stage, has_agreed) {
+            (Some(Stage::Paying), true) => Stage::Shipping,
+            (Some(Stage::Paying), false) => Stage::Declined,
+            (Some(Stage::Shipping), true) => Stage::Shipped,
+            (Some(Stage::Shipping), false) => Stage::Refunding,
+            (Some(Stage::Refunding), true) => Stage::Refunded,
+            _ => return Ok(()),
+        });
+        let next = self.next_step(number, cx);
+        next.into_iter().fold(self.save(cx), Saving::run).await
     }
 
     /// Serves the reminders by which an earlier version billed. A new service does not need this.
@@ -128,9 +161,7 @@ impl Cart {
         order: u64,
         cx: &mut Context<Self>,
     ) -> Result<(), HandlerError> {
-        // Customers of two places may have the same name.
-        let place = cx.place().map(|it| format!("@{it}")).unwrap_or_default();
-        let key = format!("{}/{order}{place}", self.customer);
+        let key = self.name_of(order, cx);
         let number = self.invoices.number().once(key).timeout(TIMEOUT).await??;
         Ok(self.billed(order, number, cx).await?)
     }
@@ -138,5 +169,78 @@ impl Cart {
     pub(crate) async fn abandon(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         self.contents.items.clear();
         cx.save(&self.contents).done().await
+    }
+}
+
+impl Cart {
+    /// Saves the cart, and moves old orders that are done to the archive.
+    fn save<'c>(&mut self, cx: &'c mut Context<Self>) -> Saving<'c, Self> {
+        let (first, orders) = (
+            self.contents.archived.unwrap_or(0),
+            &mut self.contents.orders,
+        );
+        let old = orders
+            .iter()
+            .rev()
+            .skip(RECENT_ORDERS)
+            .rev()
+            .take(RECENT_ORDERS);
+        let count = old
+            .take_while(|it| it.invoice.is_some() && it.step().is_none())
+            .count();
+        let done: Vec<_> = (first..).zip(orders.drain(..count)).collect();
+        self.contents.archived = Some(first + count as u64).filter(|it| *it > 0);
+        let saving = cx.save(&self.contents);
+        done.iter().fold(saving, |all, (number, order)| {
+            all.put(ARCHIVE, number, order)
+        })
+    }
+
+    fn next_step(
+        &mut self,
+        order: u64,
+        cx: &Context<Self>,
+    ) -> Option<EffectRun<Self, (u64, bool)>> {
+        let (name, it) = (self.name_of(order, cx), self.contents.order(order)?);
+        let (path, items) = (it.step()?.to_owned(), it.items.clone());
+        // With this key, the provider also recognises a step that is saved again after a restore.
+        let key = format!("{path} {name}");
+        Some(
+            STEP.with(Step { order, path, items })
+                .key(key)
+                .then(Self::answered),
+        )
+    }
+
+    fn name_of(&self, order: u64, cx: &Context<Self>) -> String {
+        // Customers of two places may have the same name.
+        let place = cx.place().map(|it| format!("@{it}")).unwrap_or_default();
+        format!("{}/{order}{place}", self.customer)
+    }
+}
+
+impl Contents {
+    /// Returns the rows of the index. One cart may have up to 256.
+    pub fn open_orders(&self) -> Vec<(u64, Stage)> {
+        let orders = (self.archived.unwrap_or(0)..).zip(&self.orders);
+        let open = orders.filter_map(|(number, it)| Some((number, it.step().and(it.stage)?)));
+        open.take(256).collect()
+    }
+
+    fn order(&mut self, number: u64) -> Option<&mut Order> {
+        let index = number.checked_sub(self.archived.unwrap_or(0))?;
+        self.orders.get_mut(index as usize)
+    }
+}
+
+impl Order {
+    /// Returns the provider's path for the step that an open order waits for.
+    fn step(&self) -> Option<&'static str> {
+        match self.stage? {
+            Stage::Paying => Some("payments"),
+            Stage::Shipping => Some("shipments"),
+            Stage::Refunding => Some("refunds"),
+            Stage::Shipped | Stage::Refunded | Stage::Declined => None,
+        }
     }
 }

@@ -9,7 +9,7 @@ use axum::{Json, Router};
 use quorate_regions::prelude::*;
 
 use crate::TIMEOUT;
-use crate::cart::{CARTS, Cart, Contents, Order};
+use crate::cart::{CARTS, Cart, Contents, OPEN_ORDERS, Order, Stage};
 use crate::importer::IMPORTERS;
 use crate::product::PRODUCTS;
 
@@ -35,6 +35,7 @@ pub fn routes(cluster: &Cluster) -> Router {
     Router::new()
         .nest("/carts/{place}/{customer}", cart.clone())
         .nest("/carts/{customer}", cart)
+        .route("/open-orders", get(open_orders))
         .route("/imports/{id}", put(import))
         .with_state(cluster.system().clone())
         .route("/ready", get(ready).with_state(cluster.readiness()))
@@ -72,6 +73,21 @@ async fn check_out(shop: State<System>, path: Path<CartPath>) -> Answer<u64> {
     Ok(Json(order))
 }
 
+/// Returns the customer, the number and the stage of the first open orders of each place.
+async fn open_orders(shop: State<System>) -> Answer<Vec<(String, u64, Stage)>> {
+    let (carts, mut orders) = (shop.keyed(CARTS), Vec::new());
+    let places: Vec<_> = carts.places().map(|it| carts.at(it)).collect();
+    for carts in if places.is_empty() {
+        vec![carts]
+    } else {
+        places
+    } {
+        let rows = carts.index(OPEN_ORDERS).limit(100).await?;
+        orders.extend(rows.into_iter().map(|it| (it.actor, it.key, it.value)));
+    }
+    Ok(Json(orders))
+}
+
 async fn import(
     shop: State<System>,
     Path(id): Path<String>,
@@ -94,7 +110,8 @@ fn cart_of(shop: &System, path: &CartPath) -> Result<ActorRef<Cart>, HandlerErro
         Some(_) => return Err(HandlerError::new(404, "no such place")),
         None => carts.clone(),
     };
-    if path.customer.len() > 200 {
+    // The name is a part of idempotency keys, which the provider gets in a header.
+    if path.customer.len() > 200 || path.customer.contains(char::is_control) {
         return Err(HandlerError::new(404, "no such customer"));
     }
     Ok(placed.get(&path.customer))
