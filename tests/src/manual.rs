@@ -30,6 +30,12 @@ mod cluster_supervisors {}
 #[doc = include_str!("../../docs/how-to/distance.md")]
 mod distance {}
 
+#[doc = include_str!("../../docs/how-to/effects.md")]
+mod effects {}
+
+#[doc = include_str!("../../docs/how-to/indexes.md")]
+mod indexes {}
+
 #[doc = include_str!("../../docs/how-to/fencing.md")]
 mod fencing {}
 

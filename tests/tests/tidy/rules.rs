@@ -4,7 +4,12 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 11] = [
+const PAGES: [(char, &[&str], &str); 12] = [
+    (
+        'X',
+        &["framework/src/storage", "regions/src"],
+        "docs/internals/indexes.md",
+    ),
     (
         'F',
         &["framework/src/actor/durable", "framework/src/storage"],
