@@ -57,8 +57,9 @@ impl Erasure {
 
     /// Notes a delete once a week, also across restarts.
     async fn ask_weekly(&self) -> io::Result<()> {
-        let began = Instant::now();
-        let now = || self.started_at + began.elapsed() + *self.skipped.borrow();
+        let (began, skipped) = (Instant::now(), *self.skipped.borrow());
+        let now =
+            || self.started_at + began.elapsed() + self.skipped.borrow().saturating_sub(skipped);
         let (mut last, deletions) = (self.last_weekly, self.state.deletions());
         loop {
             let week = WEEK + WEEK_PER_GIB.mul_f64(self.gib());
