@@ -12,6 +12,7 @@ use quorate::host::Mutex;
 
 use super::lifetime::{after_first_end, first_end};
 use super::migration::StoreLayout;
+use super::rows::SaveFacts;
 use super::shard_records::ShardRecords;
 use crate::mutations::Mutation;
 use crate::persistence::{KeyPage, LoadedRecord};
@@ -74,7 +75,9 @@ impl ShardRecords {
             if is_indexed {
                 loaded.record = Some(self.with_index_change(loaded.record.unwrap_or_default()));
             }
-            self.write(layout, key, loaded.record.clone()).await?;
+            self.keep_old_record(layout, key).await;
+            self.begin_write(layout, key, loaded.record.clone(), SaveFacts::REMOVAL)?
+                .await?;
             if is_indexed {
                 self.indexes.note_unattended();
             }

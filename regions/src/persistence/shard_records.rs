@@ -177,6 +177,13 @@ impl ShardRecords {
             .await
     }
 
+    /// Saves what is left of a record that is deleted. A full store takes that too.
+    pub(crate) async fn save_rest(&self, key: &str, rest: Record) -> Result<(), SaveError> {
+        self.save_in_order(key, rest, None, SaveFacts::REMOVAL, None)
+            .await
+            .map(drop)
+    }
+
     /// As [`save`](Self::save). If the store takes several saves of a key at once, this tells
     /// `ordered` as soon as the next one may begin.
     pub(crate) async fn save_in_order(
@@ -380,7 +387,7 @@ impl ShardRecords {
     }
 
     /// Gives a record to the store, and returns the rest of [`write`](Self::write).
-    fn begin_write(
+    pub(super) fn begin_write(
         &self,
         layout: &StoreLayout,
         key: &str,

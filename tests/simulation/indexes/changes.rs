@@ -86,6 +86,9 @@ fn a_failing_function_fails_no_save_and_is_named_until_the_state_is_mended() {
             .even_if_incomplete()
             .await?;
         assert_eq!(rest.len(), 1);
+        node.restart().await?;
+        assert_eq!(tagged(node).await, Err(IndexError::Incomplete));
+        sleep(5 * SECOND).await;
         let problem = problems(node).await.join("\n");
         for part in ["\"bad\"", "`tagged`", "panicked"] {
             assert!(problem.contains(part), "{problem}");

@@ -4,6 +4,7 @@
 //!   the last holder has written the fill record --> its indexes are filled --> final
 //!   any other holder, or another index ---------> a pass --^     ^               ^
 //!                                                                '-- a pass with all regions
+//!   a function fails for some state --> its index is not filled, until a pass without a failure
 //! ```
 
 use std::collections::BTreeSet;
@@ -24,7 +25,8 @@ use crate::report::ActorProblem;
 
 /// The pause after a failed request, and that between two passes. Both double up to their maximum.
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
-const PASSES: Backoff = Backoff::new(Duration::from_secs(5), Duration::from_mins(10));
+const PASSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(10));
+const PASS_PAUSE_MIN: Duration = Duration::from_secs(5);
 /// The time for which a holder without indexes leaves their rows, as during an upgrade.
 const REMOVAL_DELAY: Duration = Duration::from_mins(10);
 /// The looks at the regions before a pass, while a new holder still compares them, and their pause.
@@ -32,6 +34,12 @@ const LOOKS: usize = 4;
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
 /// The time from which the status names a fill.
 const REPORTED_AFTER: Duration = Duration::from_secs(10);
+
+/// The fill record of this holder, and the indexes that have failed since the last pass began.
+pub(super) struct Fill {
+    record: FillRecord,
+    failed: BTreeSet<IndexId>,
+}
 
 impl ShardRecords {
     /// Makes the indexes of this program complete, and deletes the rows of all others. `previous`
@@ -56,32 +64,81 @@ impl ShardRecords {
         let is_trusted =
             |it: &FillRecord| Some(it.epoch) == previous || Mutation::TrustsAnyFill.is_planted();
         let last = stored.filter(is_trusted);
-        let mut fill = FillRecord {
+        let record = FillRecord {
             epoch,
             is_final: last
                 .as_ref()
                 .is_some_and(|it| it.is_final && it.filled == wanted),
             filled: last.map_or_else(BTreeSet::new, |it| &it.filled & &wanted),
         };
-        self.publish_fill(&fill).await;
-        let mut pauses = PASSES;
-        while !fill.is_final {
-            let has_all_copies = self.awaits_all_copies().await;
-            if has_all_copies || fill.filled != wanted {
-                let failing = self.reported_pass(&fill).await;
-                fill.filled.extend(&wanted - &failing);
-                fill.is_final = has_all_copies && fill.filled == wanted;
-                self.publish_fill(&fill).await;
+        let mut fill = self.indexes.fill.lock().await;
+        self.publish_fill(&record).await;
+        *fill = Some(Fill {
+            record,
+            failed: BTreeSet::new(),
+        });
+        drop(fill);
+        loop {
+            let mut pauses = PASSES;
+            while !self.advance_fill(&wanted).await {
+                sleep(PASS_PAUSE_MIN).await;
+                let _ = timeout(pauses.next_pause(), self.indexes.pass_wanted.notified()).await;
             }
-            if !fill.is_final {
-                sleep(pauses.next_pause()).await;
-            }
+            self.indexes.pass_wanted.notified().await;
         }
     }
 
+    /// Makes a pass if that can complete an index, or make the fill final. Returns whether it is.
+    async fn advance_fill(&self, wanted: &BTreeSet<IndexId>) -> bool {
+        let mut fill = self.indexes.fill.lock().await;
+        let Some(Fill { record, failed }) = fill.as_mut().filter(|it| !it.record.is_final) else {
+            return true;
+        };
+        failed.clear();
+        let is_filled = record.filled == *wanted;
+        drop(fill);
+        let has_all_copies = self.awaits_all_copies().await;
+        if is_filled && !has_all_copies {
+            return false;
+        }
+        let mut pass = Box::pin(self.pass());
+        if timeout(REPORTED_AFTER, &mut pass).await.is_err() {
+            self.report_fill();
+            pass.await;
+        }
+        let mut fill = self.indexes.fill.lock().await;
+        let Some(Fill { record, failed }) = &mut *fill else {
+            return false;
+        };
+        record.filled.extend(wanted - &*failed);
+        record.is_final = has_all_copies && record.filled == *wanted;
+        self.publish_fill(record).await;
+        self.report_fill();
+        record.is_final
+    }
+
+    /// Tells readers and later holders that these indexes miss a state, before they do.
+    pub(super) async fn note_incomplete(
+        &self,
+        indexes: BTreeSet<IndexId>,
+    ) -> Result<(), SaveError> {
+        if indexes.is_empty() {
+            return Ok(());
+        }
+        let mut fill = self.indexes.fill.lock().await;
+        let Fill { record, failed } = fill.as_mut().ok_or(SaveError::InDoubt)?;
+        if !record.filled.is_disjoint(&indexes) {
+            (record.filled, record.is_final) = (&record.filled - &indexes, false);
+            self.publish_fill(record).await;
+            self.indexes.pass_wanted.notify_one();
+        }
+        failed.extend(indexes);
+        Ok(())
+    }
+
     async fn read_fill(&self) -> Result<Option<FillRecord>, SaveError> {
-        let host: &dyn RowHost = self;
-        decode(host.get(vec![FILL_KEY.to_owned()]).await?.pop().flatten())
+        let stored = self.index_rows()?.get(vec![FILL_KEY.to_owned()]);
+        decode(stored.await?.pop().flatten())
     }
 
     /// Tells the readers, and then the next holder.
@@ -106,37 +163,30 @@ impl ShardRecords {
         false
     }
 
-    /// Makes a pass, and has the status name an index that waits long for it.
-    async fn reported_pass(&self, fill: &FillRecord) -> BTreeSet<IndexId> {
-        let (mut pass, problems) = (Box::pin(self.pass()), self.backend.problems());
-        if let Ok(failing) = timeout(REPORTED_AFTER, &mut pass).await {
-            return failing;
-        }
+    /// Has the status name an index that is not filled.
+    fn report_fill(&self) {
+        let filled = self.indexes.filled.borrow().clone().unwrap_or_default();
         let mut indexes = self.backend.indexes().iter();
-        let unfilled = indexes.find(|it| !fill.filled.contains(&it.id));
+        let unfilled = indexes.find(|it| !filled.contains(&it.id));
         let name = unfilled.map(|it| it.name.to_owned());
-        problems.table().set(ActorProblem::IndexFills, "", name);
-        let failing = pass.await;
-        problems.table().set(ActorProblem::IndexFills, "", None);
-        failing
+        self.backend
+            .problems()
+            .table()
+            .set(ActorProblem::IndexFills, "", name);
     }
 
-    /// Updates each key that has a record or rows. Returns the indexes whose function has failed.
-    async fn pass(&self) -> BTreeSet<IndexId> {
-        let (mut next, mut failing) = (Some(String::new()), BTreeSet::new());
+    /// Updates each key that has a record or rows.
+    async fn pass(&self) {
+        let mut next = Some(String::new());
         while let Some(from) = next {
-            let (failed, last) = persistently(|| self.update_page(&from)).await;
-            failing.extend(failed);
-            next = last.map(|it| it + "\0");
+            next = persistently(|| self.update_page(&from))
+                .await
+                .map(|it| it + "\0");
         }
-        failing
     }
 
-    /// Updates the keys of one page. Also returns the last key that it covers, unless it has all.
-    async fn update_page(
-        &self,
-        from: &str,
-    ) -> Result<(BTreeSet<IndexId>, Option<String>), SaveError> {
+    /// Updates the keys of one page. Returns the last key that it covers, unless it has all.
+    async fn update_page(&self, from: &str) -> Result<Option<String>, SaveError> {
         let _permit = self.backend.rows().page_permit().await;
         let host: &dyn RowHost = self;
         let records = self.page(from.to_owned(), WallTime(0)).await?;
@@ -152,11 +202,9 @@ impl ShardRecords {
         let mut keys: BTreeSet<_> = records.records.into_iter().map(|(key, _)| key).collect();
         keys.extend(lists.records.into_iter().map(|(key, _)| actor(key)));
         keys.retain(|key| last.as_ref().is_none_or(|last| key <= last));
-        Ok((
-            self.update_indexes(keys.into_iter().collect(), true)
-                .await?,
-            last,
-        ))
+        self.update_indexes(keys.into_iter().collect(), true)
+            .await?;
+        Ok(last)
     }
 }
 

@@ -15,13 +15,15 @@ mod update;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use quorate::StoredState;
 use quorate::host::Mutex;
+use quorate::{SaveError, StoredState};
 use tokio::sync::{Notify, Semaphore, watch};
 
 pub(crate) use self::encoding::{IndexId, row_position, split_position};
+use self::fill::Fill;
 pub(crate) use self::pages::{IndexRange, IndexedPage};
 pub(crate) use self::update::KeyIndexes;
+use super::rows::RowHost;
 use super::{KeyLocks, ShardRecords, record_of, stored};
 use crate::records::Record;
 
@@ -52,8 +54,12 @@ pub(super) struct IndexProgress {
     updates: Semaphore,
     /// The indexes that have the rows of all keys; `None` until that is known.
     filled: watch::Sender<Option<BTreeSet<IndexId>>>,
+    /// `None` until the fill record is read. Locked while that is written.
+    fill: tokio::sync::Mutex<Option<Fill>>,
     /// Some keys for which the function of an index fails.
-    failing: Mutex<BTreeMap<IndexId, BTreeSet<String>>>,
+    failing: Mutex<BTreeSet<String>>,
+    /// Tells that a pass is needed, or may now succeed.
+    pass_wanted: Notify,
     /// Tells that a record has got a change which neither an actor nor a courier knows of.
     unattended: Notify,
 }
@@ -64,7 +70,9 @@ impl Default for IndexProgress {
             locks: KeyLocks::default(),
             updates: Semaphore::new(UPDATES_MAX),
             filled: watch::Sender::default(),
+            fill: tokio::sync::Mutex::default(),
             failing: Mutex::default(),
+            pass_wanted: Notify::new(),
             unattended: Notify::new(),
         }
     }
@@ -121,6 +129,16 @@ impl ShardRecords {
     /// Completes when the end of a lifetime has left a change that needs a courier.
     pub(crate) async fn unattended_index_change(&self) {
         self.indexes.unattended.notified().await;
+    }
+
+    /// Returns the store of the rows, once each later holder can read its marker (K18).
+    fn index_rows(&self) -> Result<&dyn RowHost, SaveError> {
+        let waits = || SaveError::Failed("indexes wait until all nodes are upgraded".to_owned());
+        self.backend
+            .rows()
+            .is_ready()
+            .then_some(self as _)
+            .ok_or_else(waits)
     }
 
     /// A function that fails counts as a change, so that the update reports it.

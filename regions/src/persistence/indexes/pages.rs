@@ -1,7 +1,6 @@
 //! Reads a range of one index in one shard (X6). Nodes exchange these types, so their fields must
 //! stay as they are.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate::{SaveError, message};
@@ -10,7 +9,6 @@ use tokio::time::timeout;
 
 use super::encoding::IndexId;
 use crate::persistence::ShardRecords;
-use crate::persistence::rows::RowHost;
 use crate::records::{KeyRange, PAGE_KEYS_MAX};
 
 /// The time for which a read waits for an incomplete index. A small one is filled within that.
@@ -51,7 +49,7 @@ impl ShardRecords {
         if range.needs_complete && !self.becomes_complete(id).await? {
             return Ok(None);
         }
-        let (host, prefix): (&dyn RowHost, _) = (self, id.prefix());
+        let (host, prefix) = (self.index_rows()?, id.prefix());
         let key = |bound: &str| {
             prefix
                 .chars()
@@ -82,8 +80,7 @@ impl ShardRecords {
         let mut filled = self.indexes.filled.subscribe();
         let has_all = filled.wait_for(|it| it.as_ref().is_some_and(|it| it.contains(&id)));
         if timeout(FILL_WAIT, has_all).await.is_ok() {
-            let failing = self.indexes.failing.lock();
-            return Ok(failing.get(&id).is_none_or(BTreeSet::is_empty));
+            return Ok(true);
         }
         // A holder that has not read the fill record yet may still find the index complete.
         let is_known = self.indexes.filled.borrow().is_some();

@@ -15,7 +15,6 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::encoding::{IndexId, RowList, Steps, decode};
 use super::state_of;
 use crate::backoff::Backoff;
-use crate::persistence::rows::RowHost;
 use crate::persistence::{ShardRecords, stored};
 use crate::records::Record;
 use crate::report::{ActorProblem, metrics};
@@ -26,7 +25,7 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from
 const LAG_REPORTED: Duration = Duration::from_secs(10);
 /// The most records that one update loads at once, if it must load them one by one.
 const LOADS_MAX: usize = 16;
-/// The most keys that are remembered as failing for one index. Each is tried again and again.
+/// The most keys that are remembered as failing, so that a pass follows when they are mended.
 const FAILING_MAX: usize = 64;
 
 /// The indexes of one key, as its actor and its courier use them.
@@ -51,7 +50,7 @@ impl KeyIndexes {
         self.records.spawn(async move {
             drop(done.send(records.update_indexes(vec![key], false).await));
         });
-        matches!(result.await, Ok(Ok(failing)) if failing.is_empty())
+        matches!(result.await, Ok(Ok(())))
     }
 
     async fn keep_trying(&self) {
@@ -88,19 +87,18 @@ impl StateIndexes for KeyIndexes {
 
 impl ShardRecords {
     /// Updates the rows of keys, which are distinct and in order. `is_pass` says that few of them
-    /// have changes. Returns the indexes whose function has failed; they get no rows of that key.
+    /// have changes. An index whose function fails gets no rows of that key, and is incomplete.
     pub(super) async fn update_indexes(
         &self,
         keys: Vec<String>,
         is_pass: bool,
-    ) -> Result<BTreeSet<IndexId>, SaveError> {
-        let mut turns = Vec::new();
+    ) -> Result<(), SaveError> {
+        let (host, mut turns) = (self.index_rows()?, Vec::new());
         for key in &keys {
             turns.push(self.indexes.locks.lock(key).await);
         }
         // The states are read under the locks, or an older one could overwrite the rows of a newer.
         let records = self.confirmed_records(&keys, is_pass).await?;
-        let host: &dyn RowHost = self;
         let lists = host.get(keys.iter().map(|it| RowList::key(it)).collect());
         let (mut steps, mut failing) = (Steps::default(), BTreeSet::new());
         for ((key, record), list) in keys.iter().zip(records).zip(lists.await?) {
@@ -108,10 +106,11 @@ impl ShardRecords {
             let list: RowList = decode(list)?.unwrap_or_default();
             list.change_to(&new, key, &mut steps)?;
         }
+        self.note_incomplete(failing).await?;
         for changes in steps {
             host.write(changes).await?;
         }
-        Ok(failing)
+        Ok(())
     }
 
     /// Returns records whose rows cannot be lost any more. A page may have an unconfirmed record,
@@ -149,22 +148,23 @@ impl ShardRecords {
     ) -> RowList {
         let (state, mut list, mut problem) = (state_of(record), RowList::default(), None);
         for index in self.backend.indexes() {
-            let rows = index.rows_of(state.as_ref());
-            let mut failing = self.indexes.failing.lock();
-            let failing = failing.entry(index.id).or_default();
-            match rows {
+            match index.rows_of(state.as_ref()) {
                 Ok(rows) => {
-                    failing.remove(key);
                     for (row, value) in rows {
                         list.insert(index.id, &row, value);
                     }
                 }
                 Err(why) => {
-                    failing.extend((failing.len() < FAILING_MAX).then(|| key.to_owned()));
                     failed.insert(index.id);
                     problem = Some(format!("`{}` {why}", index.name));
                 }
             }
+        }
+        let mut failing = self.indexes.failing.lock();
+        if problem.is_some() && failing.len() < FAILING_MAX {
+            failing.insert(key.to_owned());
+        } else if problem.is_none() && failing.remove(key) && failing.is_empty() {
+            self.indexes.pass_wanted.notify_one();
         }
         let problems = self.backend.problems();
         problems.table().set(ActorProblem::IndexFails, key, problem);

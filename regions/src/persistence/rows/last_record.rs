@@ -19,6 +19,14 @@ pub(crate) struct SaveFacts {
     pub(in crate::persistence) only_removes: bool,
 }
 
+impl SaveFacts {
+    /// The facts about the rest of a record that is deleted or has expired.
+    pub(in crate::persistence) const REMOVAL: Self = Self {
+        keeps_spaces: false,
+        only_removes: true,
+    };
+}
+
 impl LastRecord {
     pub(crate) fn replace(&mut self, state: Option<&StoredState>) -> SaveFacts {
         let next = state.filter(|it| it.has_entries()).map(|it| Self {

@@ -49,7 +49,7 @@ impl ShardActors {
         if DueTimes::of(&rest).has_outbox {
             self.deliver_outbox(key);
         }
-        records.save(key, rest, None).await?;
+        records.save_rest(key, rest).await?;
         self.data.store.problems.table().note_deletion(key);
         Ok(())
     }
