@@ -196,6 +196,10 @@ impl RestoredRecord {
         let spaces = &mut contents.extras.spaces;
         spaces.remove(spaces.outbox().filter(|_| !keeps_outbox));
         contents.extras.tail = tail.encode(0, spaces);
+        if !keeps_outbox {
+            let has_data = contents.state.is_some() || spaces.tables().is_some();
+            contents.extras.effects = contents.extras.effects.forgotten(has_data);
+        }
         contents.pack()
     }
 }

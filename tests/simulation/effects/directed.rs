@@ -1,8 +1,8 @@
 //! Effects at a distance, across restarts and restores, and in the hands of an operator.
 
-use quorate::GaveUp;
 use quorate::host::ActorMutation;
 use quorate::testing::{Simulation, SimulationError};
+use quorate::{Effect, GaveUp};
 use quorate_regions::cli::Exit;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
@@ -100,6 +100,48 @@ fn an_effect_runs_after_all_nodes_were_down_and_its_answer_starts_the_actor() {
             state.contains(r#""Ok": 1"#) || state.contains(r#""Ok":1"#),
             "{state}"
         );
+        Ok(())
+    });
+}
+
+static FIND: Effect<(), ActorRef<Customer>> = Effect::new("find");
+static SCOUT: Name<Scout> = Name::new("scout");
+
+#[actor]
+#[derive(Default)]
+struct Scout;
+
+#[actor]
+impl Scout {
+    pub async fn search(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.run(FIND.with(()).then(Self::found)).await
+    }
+
+    pub async fn found(
+        &mut self,
+        it: Result<ActorRef<Customer>, GaveUp>,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        cx.send(
+            it.expect("it is found")
+                .buy(Purchase { id: 7, customer: 0 }),
+        )
+        .await
+    }
+}
+
+#[test]
+fn an_answer_may_have_a_ref() {
+    run(async || {
+        let cluster = one_node(|node| with_keys(node).singleton(SCOUT, Scout::spec())).await?;
+        let node = cluster.node("east", 0);
+        let customer = ann(node);
+        node.cluster()
+            .system()
+            .effect(FIND, async move |_, ()| Ok(customer));
+        node.singleton(SCOUT).search().await??;
+        sleep(5 * SECOND).await;
+        assert_eq!(answers(node).await?, [Ok(7)]);
         Ok(())
     });
 }

@@ -13,7 +13,7 @@ impl Layout {
     /// # Errors
     /// The type is opaque, or the archive is damaged.
     pub fn json(&self, archive: &[u8]) -> Result<String, Mismatch> {
-        if self.contains(Structure::is_opaque) {
+        if self.has_opaque_part() {
             return Err(Mismatch::new("is opaque"));
         }
         let input = Input(archive);

@@ -280,6 +280,10 @@ impl Layout {
         test(&self.structure) || self.structure.parts().iter().any(|it| it.contains(test))
     }
 
+    pub(crate) fn has_opaque_part(&self) -> bool {
+        self.contains(Structure::is_opaque)
+    }
+
     pub(super) fn is_ref(&self) -> bool {
         self.word.starts_with("actor<")
     }

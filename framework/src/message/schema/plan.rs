@@ -117,7 +117,7 @@ impl Conversion {
 
     fn plan(writer: &Layout, reader: &Layout) -> Result<Self, Mismatch> {
         check_argument_names(writer, reader)?;
-        if writer.contains(Structure::is_opaque) || reader.contains(Structure::is_opaque) {
+        if writer.has_opaque_part() || reader.has_opaque_part() {
             return Err(Mismatch::new(
                 "has changed, and is opaque: it contains a hand-written `Message`, or exceeds the \
                  limits of a schema",

@@ -3,7 +3,7 @@
 use super::spaces::{Space, SpaceKind};
 use super::tail::Tail;
 use crate::storage::record::{KeyReceipts, VERSION_WITH_SPACES};
-use crate::storage::{Contents, RowSpace, SpaceId, StoredState};
+use crate::storage::{Contents, RowSpace, SpaceId, StoredState, Sweep};
 
 #[doc(hidden)]
 impl StoredState {
@@ -38,7 +38,13 @@ impl StoredState {
     pub fn size_without_removals(&self) -> usize {
         let extras = self.extras().unwrap_or_default();
         let tail = Tail::decode(&extras.tail, &extras.spaces).unwrap_or_default();
-        self.bytes.len() - extras.tail.len() + tail.value_bytes()
+        // A sweep saves its position with its removals.
+        let sweeps = extras
+            .reminders
+            .iter()
+            .filter(|it| Sweep::of(&it.message).is_some());
+        let positions: usize = sweeps.map(|it| it.message.arguments.bytes.len()).sum();
+        self.bytes.len() - extras.tail.len() - positions + tail.value_bytes()
     }
 
     /// Returns whether a courier has work for this record.

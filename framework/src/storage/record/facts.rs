@@ -22,6 +22,16 @@ pub struct ReminderFacts {
     pub is_suspect: bool,
 }
 
+impl ReminderFacts {
+    /// Returns whether Quorate has set the reminder: for the answer of an effect, or for entries
+    /// that expire.
+    pub fn is_built_in(&self) -> bool {
+        ["quorate.answer.", "quorate.expiry."]
+            .iter()
+            .any(|it| self.name.starts_with(it))
+    }
+}
+
 impl From<Reminder> for ReminderFacts {
     fn from(reminder: Reminder) -> Self {
         // The newest of the unfinished attempts may still run, and end well.

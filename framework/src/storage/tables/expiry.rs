@@ -67,11 +67,14 @@ impl Sweep {
             earliest: NEVER,
             from: Vec::new(),
         };
-        let name = sweep.name();
+        let (name, due) = (
+            sweep.name(),
+            expires.saturating_add(sweep.pause.saturating_sub(kept)),
+        );
         let Some(planned) = to.extras.reminders.iter_mut().find(|it| it.name == name) else {
-            return Some(sweep.remind_at(expires));
+            return Some(sweep.remind_at(due));
         };
-        planned.due = planned.due.min(expires);
+        planned.due = planned.due.min(due);
         // A pass that is under way may have left the key of this entry behind.
         if let Some(old) = Self::of(&planned.message).filter(|it| !it.from.is_empty()) {
             (sweep.earliest, sweep.from) = (old.earliest, old.from);

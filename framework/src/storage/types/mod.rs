@@ -169,7 +169,11 @@ impl StoredTypes {
         let mut all: Vec<_> = readers.enumerate().collect();
         // A type with the writer's integers is the one that the `from` was written for.
         let changes = |it: &ReaderConversion| it.1.as_ref().map(|it| it.changes_integers).ok();
-        if all.iter().any(|it| changes(it) == Some(false)) {
+        let fits = |does_change| {
+            all.iter()
+                .any(|it| changes(it) == Some(does_change) && takes_all(it))
+        };
+        if fits(false) || (!fits(true) && all.iter().any(|it| changes(it) == Some(false))) {
             all.retain(|it| changes(it) != Some(true));
         }
         let differs =

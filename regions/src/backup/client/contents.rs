@@ -63,7 +63,7 @@ impl BackupContents {
                     .unwrap_or_default();
                 for it in reminders
                     .into_iter()
-                    .filter(|it| WallTime::from(it.due) < self.overdue_by)
+                    .filter(|it| WallTime::from(it.due) < self.overdue_by && !it.is_built_in())
                 {
                     let name = Some(it.name);
                     let is_listed =

@@ -140,7 +140,7 @@ impl ReminderFilter {
             let reminders = state.reminder_facts().into_iter();
             let mut dropped = reminders.filter(|it| {
                 WallTime::from(it.due) < self.began
-                    && (self.drops_all || self.names.contains(&it.name))
+                    && ((self.drops_all && !it.is_built_in()) || self.names.contains(&it.name))
             });
             actor.state = record_of(
                 dropped.try_fold(state, |state, it| state.without_reminder(&it.name)),

@@ -260,3 +260,25 @@ async fn a_wider_integer_does_not_skip_a_from() {
     let till = System::new("shop").spawn(Till::spec().store(store)).await;
     assert_eq!(till.unwrap().cents().await, Ok(200));
 }
+
+#[test]
+fn a_wider_integer_does_not_hand_a_value_to_a_from_that_lacks_its_variant() {
+    #[message]
+    enum First {
+        Sum(u32),
+        Gone,
+    }
+    #[message]
+    enum Second {
+        Sum(u32),
+        New,
+    }
+    #[message]
+    enum Third {
+        Sum(u64),
+        New,
+    }
+    let types = quorate::host::StoredTypes::of_children("test", &[Third::SCHEMA, First::SCHEMA]);
+    let adapted = types.adapt(StoredState::of(&Second::New)).unwrap();
+    assert!(matches!(adapted.read(), Some(Ok(Third::New))));
+}

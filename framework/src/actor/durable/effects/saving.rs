@@ -14,6 +14,7 @@ use crate::actor::durable::reminders::{ARGUMENT_BYTES_MAX, method_of};
 use crate::actor::request::stored_name;
 use crate::actor::system::System;
 use crate::id::random;
+use crate::message::schema::Schema;
 use crate::message::{EncodeError, Message, Storable};
 use crate::storage::{
     EntryChange, GaveUp, SaveError, SavedEffect, SavedMessage, StoredState, UnsentMessage,
@@ -31,6 +32,7 @@ struct UnsavedEffect {
     settings: EffectSettings,
     types: EffectTypes,
     input: Result<StoredState, EncodeError>,
+    output: &'static Schema,
     key: Option<String>,
     /// The name of the method for the answer, or the path of a function that is no such method.
     then: Result<&'static str, &'static str>,
@@ -73,6 +75,7 @@ impl<I: Storable, O: Message> Effect<I, O> {
             settings: self.settings,
             types: EffectTypes::of::<I, O>(),
             input: StoredState::try_of(&input),
+            output: O::SCHEMA,
             key: None,
             then: Ok(""),
         };
@@ -154,6 +157,13 @@ impl UnsavedEffect {
         let then = self.then.map_err(|path| {
             format!("`{path}` is no message; `then` takes a `pub` method of an actor that is not `local`")
         })?;
+        // An answer that gives up is saved without the type of the output, and needs a conversion.
+        if !then.is_empty() && self.output.own().layout.has_opaque_part() {
+            return Err(
+                "an answer cannot contain a hand-written `Message`; give its output another type"
+                    .into(),
+            );
+        }
         let effect = SavedEffect {
             key,
             sequence: 0,

@@ -256,7 +256,9 @@ async fn handle(actor: &mut dyn AnyActor, message: &SavedMessage) -> bool {
         }
         return true;
     }
-    if let Err(why) = actor.read(message) {
+    // The answer of an effect may have refs.
+    let system = actor.cx().system().clone();
+    if let Err(why) = system.read_saved(|| actor.read(message)) {
         if let Some(turn) = actor.cx().turn() {
             turn.note_error(why);
         }
