@@ -39,6 +39,9 @@ pub struct Order {
     pub invoice: Option<u64>,
     /// `None` in an order of an earlier version.
     pub stage: Option<Stage>,
+    /// The id of the request that has made the order.
+    #[serde(skip)]
+    request: Option<String>,
 }
 
 #[message]
@@ -94,7 +97,11 @@ impl Cart {
     }
 
     /// Orders all items. Returns the number of the order, from 0; `None` for an empty cart.
-    pub async fn check_out(&mut self, cx: &mut Context<Self>) -> Result<Option<u64>, SaveError> {
+    pub async fn check_out(
+        &mut self,
+        request: Option<String>,
+        cx: &mut Context<Self>,
+    ) -> Result<Option<u64>, SaveError> {
         if self.contents.items.is_empty() {
             return Ok(None);
         }
@@ -104,6 +111,7 @@ impl Cart {
             items,
             invoice: None,
             stage: Some(Stage::Paying),
+            request,
         });
         // Both are in the same write as the order, so no order stays unbilled or unpaid.
         let payment = self.next_step(order, cx);
@@ -203,8 +211,8 @@ impl Cart {
     ) -> Option<EffectRun<Self, (u64, bool)>> {
         let (name, it) = (self.name_of(order, cx), self.contents.order(order)?);
         let (path, items) = (it.step()?.to_owned(), it.items.clone());
-        // With this key, the provider also recognises a step that is saved again after a restore.
-        let key = format!("{path} {name}");
+        // After a restore, the number of an order may come again, with the same request or another.
+        let key = format!("{path} {name} {}", it.request.as_deref().unwrap_or("-"));
         Some(
             STEP.with(Step { order, path, items })
                 .key(key)

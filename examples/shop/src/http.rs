@@ -67,7 +67,17 @@ async fn add(shop: State<System>, path: Path<CartPath>, Json(item): Json<String>
 
 async fn check_out(shop: State<System>, path: Path<CartPath>) -> Answer<u64> {
     let cart = cart_of(&shop, &path)?;
-    let order = cart.check_out().once(format!("order {}", path.id));
+    // Both are a part of idempotency keys, which the provider gets in a header.
+    let names = format!("{}{}", path.customer, path.id);
+    if names.len() > 170 || names.contains(char::is_control) {
+        return Err(HandlerError::new(
+            400,
+            "choose a shorter and plainer id or name",
+        ));
+    }
+    let order = cart
+        .check_out(Some(path.id.clone()))
+        .once(format!("order {}", path.id));
     let order = order.timeout(TIMEOUT).await??;
     let order = order.ok_or(HandlerError::new(409, "the cart is empty"))?;
     Ok(Json(order))
@@ -110,8 +120,7 @@ fn cart_of(shop: &System, path: &CartPath) -> Result<ActorRef<Cart>, HandlerErro
         Some(_) => return Err(HandlerError::new(404, "no such place")),
         None => carts.clone(),
     };
-    // The name is a part of idempotency keys, which the provider gets in a header.
-    if path.customer.len() > 200 || path.customer.contains(char::is_control) {
+    if path.customer.len() > 200 {
         return Err(HandlerError::new(404, "no such customer"));
     }
     Ok(placed.get(&path.customer))

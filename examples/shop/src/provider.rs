@@ -41,7 +41,9 @@ impl Provider {
         let request = self.client.post(format!("{}/{}", self.url, step.path));
         let request = request.header("Idempotency-Key", attempt.key());
         let response = request.json(&step.items).send().await?;
-        let is_refused = response.status() == StatusCode::CONFLICT;
+        // A refund is tried until it succeeds, and the status names it meanwhile.
+        let is_refused =
+            response.status() == StatusCode::UNPROCESSABLE_ENTITY && step.path != "refunds";
         if !is_refused {
             response.error_for_status()?;
         }
@@ -68,7 +70,7 @@ async fn carry_out(
         return StatusCode::BAD_REQUEST;
     };
     if path == "shipments" && items.iter().any(|it| it == "glass") {
-        return StatusCode::CONFLICT;
+        return StatusCode::UNPROCESSABLE_ENTITY;
     }
     let key = String::from_utf8_lossy(key.as_bytes()).into_owned();
     ledger.lock().expect("no holder panics").insert(key);

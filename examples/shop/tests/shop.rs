@@ -37,7 +37,7 @@ async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> 
     for region in ["east", "west"] {
         let cart = cluster.node(region, 0).keyed(CARTS).at("east").get("ann");
         let items = cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
-        let order = cart.check_out().once("b").timeout(PATIENCE).await??;
+        let order = cart.check_out(None).once("b").timeout(PATIENCE).await??;
         assert_eq!((items, order), (1, Some(0)));
         cluster.kill("east").await;
     }
@@ -60,7 +60,7 @@ async fn an_order_is_open_while_the_provider_is_away_and_is_refunded_if_it_canno
         .once("a")
         .timeout(PATIENCE)
         .await??;
-    cart.check_out().once("b").timeout(PATIENCE).await??;
+    cart.check_out(None).once("b").timeout(PATIENCE).await??;
     let are_open = async |stages: &[Stage]| {
         let rows = carts.index(OPEN_ORDERS).await;
         rows.is_ok_and(|rows| rows.iter().map(|it| &it.value).eq(stages))
@@ -78,7 +78,7 @@ async fn an_order_is_open_while_the_provider_is_away_and_is_refunded_if_it_canno
     let contents = cart.contents().timeout(PATIENCE).await?;
     assert_eq!(contents.orders[0].stage, Some(Stage::Refunded));
     let steps = Vec::from_iter(ledger.lock().expect("no holder panics").clone());
-    assert_eq!(steps, ["payments ann/0@east", "refunds ann/0@east"]);
+    assert_eq!(steps, ["payments ann/0@east -", "refunds ann/0@east -"]);
     Ok(())
 }
 
@@ -89,7 +89,7 @@ async fn old_orders_move_to_the_archive_with_their_invoices() -> Outcome {
     for order in 0..25 {
         let added = cart.add(format!("tea {order}")).once(format!("a{order}"));
         added.timeout(PATIENCE).await??;
-        let ordered = cart.check_out().once(format!("b{order}"));
+        let ordered = cart.check_out(None).once(format!("b{order}"));
         assert_eq!(ordered.timeout(PATIENCE).await??, Some(order));
     }
     let is_done =
