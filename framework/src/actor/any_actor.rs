@@ -61,16 +61,20 @@ impl<A: Actor> AnyActor for TypedActor<'_, A> {
     }
 
     fn read(&mut self, message: &SavedMessage) -> Result<(), String> {
-        let reader = self
-            .cx
-            .durable()
-            .and_then(|it| it.reminders().reader().downcast_ref());
-        let read: &ReadMessage<A> = reader.expect("the load of the reminder has set its reader");
-        let envelope = read(message, self.cx.system())?;
-        self.cx.set_caller(FencingToken::NONE);
-        self.cx.header().set_handling(A::method_index(&envelope));
-        self.envelope = Some(envelope);
-        Ok(())
+        let reader = self.cx.any().reminder_reader();
+        let Some(read) = reader.downcast_ref::<ReadMessage<A>>() else {
+            unreachable!("the load of the reminder has set its reader");
+        };
+        // A `?` would compile a function for each type of envelope.
+        match read(message, self.cx.system()) {
+            Ok(envelope) => {
+                self.cx.set_caller(FencingToken::NONE);
+                self.cx.header().set_handling(A::method_index(&envelope));
+                self.envelope = Some(envelope);
+                Ok(())
+            }
+            Err(why) => Err(why),
+        }
     }
 
     fn begin(&mut self) -> Option<Handler<'_>> {
