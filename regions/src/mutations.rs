@@ -219,8 +219,8 @@ pub enum Mutation {
     IndexesMissRestore,
     /// Rows are written before the list of their key has them (breaks X3).
     ListsRowsLate,
-    /// A list that an update has left unfinished is taken for the stored rows (breaks X3).
-    TrustsChangingList,
+    /// A list has the values of its rows before they are written (breaks X3).
+    ListsValuesEarly,
     /// An index counts as complete although another program has held its shard (breaks X5).
     TrustsAnyFill,
     /// A backup snapshot keeps no old records (breaks B2).

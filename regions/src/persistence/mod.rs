@@ -30,7 +30,8 @@ pub(crate) use backend::ShardBackend;
 pub(crate) use convert::{ShapedBytes, record_of, stored};
 pub(crate) use expiry::RunningKey;
 pub(crate) use indexes::{
-    IndexFunction, IndexId, IndexRange, IndexedPage, KeyIndexes, row_position, split_position,
+    IndexFunction, IndexId, IndexRange, IndexedPage, KeyIndexes, push_value, row_position,
+    split_position, split_values,
 };
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
 pub(crate) use key_locks::KeyLocks;

@@ -260,6 +260,6 @@ fn finds_a_row_that_no_list_has() {
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
-fn finds_trust_in_an_unfinished_list() {
-    is_found(Mutation::TrustsChangingList, crash, DIFFERS);
+fn finds_a_list_that_is_ahead_of_its_rows() {
+    is_found(Mutation::ListsValuesEarly, crash, DIFFERS);
 }

@@ -9,7 +9,6 @@ mod reads;
 mod sweep;
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
 
 use futures_util::future::try_join_all;
 use quorate::testing::{Simulation, SimulationError};
@@ -151,7 +150,7 @@ async fn compare(node: &TestNode, keys: &[String]) -> Outcome {
     let indexed: Vec<_> = indexed.map(|it| (it.key, it.actor, it.value)).collect();
     let tagged = tagged(node).await?;
     let states = try_join_all(keys.iter().map(async |key| photos.get(key).details().await)).await?;
-    let mut scanned = BTreeSet::new();
+    let mut scanned = Vec::new();
     for (key, state) in keys.iter().zip(&states) {
         scanned.extend(
             rows(state)
@@ -159,6 +158,7 @@ async fn compare(node: &TestNode, keys: &[String]) -> Outcome {
                 .map(|(tag, edit)| (tag, key.clone(), edit)),
         );
     }
+    scanned.sort();
     let tags = scanned.iter().map(|(tag, key, _)| (*tag, key.clone()));
     if !indexed.iter().eq(&scanned) || !tagged.iter().cloned().eq(tags) {
         let found = format!("the indexes have {indexed:?} and {tagged:?}");

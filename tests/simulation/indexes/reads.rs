@@ -49,6 +49,20 @@ fn keys_ranges_and_pages_have_the_rows_of_all_shards_in_order() {
 }
 
 #[test]
+fn the_rows_of_one_actor_with_the_same_key_all_count_and_share_a_page() {
+    run(async || {
+        let cluster = one_node(with_indexes).await?;
+        let node = cluster.node("east", 0);
+        tag(node, "a", &[1, 2, 1, 1]).await?;
+        sleep(SECOND).await;
+        let index = || node.keyed(PHOTOS).index(TAGGED).limit(1);
+        assert_eq!(read(index()).await, vec![(1, "a".to_owned()); 3]);
+        assert_eq!(read(index().after(&1, "a")).await, [(2, "a".to_owned())]);
+        Ok(())
+    });
+}
+
+#[test]
 fn an_index_shows_a_save_within_half_a_second_at_a_distance() {
     run(async || {
         let cluster = far_regions().await?;

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! key                             state
-//! "i" index position              the archive of the value     a row; the index has 16 hex digits
+//! "i" index position              (length:u32 archive)+        values; the index has 16 hex digits
 //! "k" actor's key                 a `RowList`                  all rows of one key
 //! "m"                             a `FillRecord`               the indexes that are complete
 //! position = key NUL actor's key
@@ -31,11 +31,10 @@ pub(super) const FILL_KEY: &str = "m";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct IndexId(pub(crate) u64);
 
-/// The rows of one key in all indexes, by their keys without that of the actor (X3).
+/// The rows of one key in all indexes, by their keys without that of the actor. A row without
+/// values is changing: it may be missing, or have any values (X3).
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct RowList {
-    /// Whether any of these rows may be missing, or have another value.
-    is_changing: bool,
     rows: BTreeMap<String, Vec<u8>>,
 }
 
@@ -78,22 +77,23 @@ impl RowList {
         actor: &str,
         steps: &mut Steps,
     ) -> Result<(), SaveError> {
-        let is_settled = !self.is_changing || Mutation::TrustsChangingList.is_planted();
-        if is_settled && self.rows == new.rows {
+        if self.rows == new.rows {
             return Ok(());
         }
         let keys = self.rows.keys().chain(new.rows.keys());
-        let changing = Self {
-            is_changing: true,
+        let mut changing = Self {
             rows: keys.map(|it| (it.clone(), Vec::new())).collect(),
         };
+        if Mutation::ListsValuesEarly.is_planted() {
+            changing.rows.extend(new.rows.clone());
+        }
         let [before, rows, after] = steps;
         if !Mutation::ListsRowsLate.is_planted() {
             before.push((Self::key(actor), Some(encode(&changing)?)));
         }
         for key in changing.rows.keys() {
             let value = new.rows.get(key);
-            if !is_settled || self.rows.get(key) != value {
+            if self.rows.get(key) != value {
                 rows.push((
                     format!("{key}{actor}"),
                     value.map(|it| row_record(it.clone().into())),
@@ -104,6 +104,24 @@ impl RowList {
         after.push((Self::key(actor), settled));
         Ok(())
     }
+}
+
+/// Adds an archive to the values that one actor has under one key.
+pub(crate) fn push_value(values: &mut Vec<u8>, archive: &[u8]) {
+    values.extend((archive.len() as u32).to_le_bytes());
+    values.extend(archive);
+}
+
+/// Undoes [`push_value`]. Returns `None` for damaged bytes.
+pub(crate) fn split_values(mut values: &[u8]) -> Option<Vec<&[u8]>> {
+    let mut archives = Vec::new();
+    while !values.is_empty() {
+        let (length, rest) = values.split_first_chunk()?;
+        let (archive, rest) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
+        archives.push(archive);
+        values = rest;
+    }
+    Some(archives)
 }
 
 /// Returns the place of a row in its index.
@@ -180,17 +198,18 @@ mod tests {
     #[test]
     fn rows_keep_their_bytes() {
         let (mut list, mut steps) = (RowList::default(), Steps::default());
-        list.insert(IndexId(0xab), &[0x21, 0xff], vec![7]);
+        let mut values = Vec::new();
+        push_value(&mut values, &[7]);
+        list.insert(IndexId(0xab), &[0x21, 0xff], values);
         RowList::default()
             .change_to(&list, "ann", &mut steps)
             .unwrap();
         let key = "i00000000000000ab!ÿ\0";
-        let listed =
-            |is_changing, value: &[u8]| [&[4, is_changing, 1, 21], key.as_bytes(), value].concat();
+        let listed = |value: &[u8]| [&[4, 1, 21], key.as_bytes(), value].concat();
         let expected = [
-            ("kann".to_owned(), listed(1, &[0])),
-            (format!("{key}ann"), vec![7]),
-            ("kann".to_owned(), listed(0, &[1, 7])),
+            ("kann".to_owned(), listed(&[0])),
+            (format!("{key}ann"), vec![1, 0, 0, 0, 7]),
+            ("kann".to_owned(), listed(&[5, 1, 0, 0, 0, 7])),
         ];
         assert_eq!(
             steps,

@@ -163,12 +163,14 @@ impl ShardRecords {
         false
     }
 
-    /// Has the status name an index that is not filled.
+    /// Has the status name an index that is not filled, unless it names a failure as the cause.
     fn report_fill(&self) {
         let filled = self.indexes.filled.borrow().clone().unwrap_or_default();
         let mut indexes = self.backend.indexes().iter();
         let unfilled = indexes.find(|it| !filled.contains(&it.id));
-        let name = unfilled.map(|it| it.name.to_owned());
+        let name = unfilled
+            .filter(|_| self.indexes.failing.lock().is_empty())
+            .map(|it| it.name.to_owned());
         self.backend
             .problems()
             .table()

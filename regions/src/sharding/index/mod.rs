@@ -8,6 +8,7 @@
 mod merge;
 mod query;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -18,7 +19,7 @@ use quorate::message::Storable;
 use quorate::{Stateful, StoredState, System, TableKey};
 
 pub use self::query::{IndexError, IndexQuery, IndexRow};
-use crate::persistence::{IndexFunction, IndexId};
+use crate::persistence::{IndexFunction, IndexId, push_value};
 
 /// The longest name of an index.
 const NAME_BYTES_MAX: usize = 64;
@@ -122,10 +123,13 @@ impl<K: TableKey, V: Storable> Index<K, V> {
     {
         let encoded_rows = move |saved: &StoredState| {
             let state = read_state::<A, S>(&system, saved).map_err(|it| unreadable(&it))?;
-            let rows = rows(&state.map_err(|it| unreadable(&it))?).into_iter();
-            let encoded = rows.map(|(key, value)| Ok((encode_key(&key), encode_value(&value)?)));
-            let encoded: Result<_, quorate::message::EncodeError> = encoded.collect();
-            encoded.map_err(|error| format!("gets a value that cannot be encoded: {error}"))
+            let mut encoded = BTreeMap::new();
+            for (key, value) in rows(&state.map_err(|it| unreadable(&it))?) {
+                let value = encode_value(&value)
+                    .map_err(|error| format!("gets a value that cannot be encoded: {error}"))?;
+                push_value(encoded.entry(encode_key(&key)).or_default(), &value);
+            }
+            Ok(encoded)
         };
         IndexFunction {
             name: self.name,

@@ -12,7 +12,7 @@ use quorate::{Actor, System, TableKey};
 
 use super::Index;
 use super::merge::Merge;
-use crate::persistence::{IndexRange, row_position, split_position};
+use crate::persistence::{IndexRange, row_position, split_position, split_values};
 use crate::sharding::caller::{KeyedActors, NamedRecords, ReadError};
 
 /// The most rows that one read returns.
@@ -113,7 +113,8 @@ impl<K: TableKey, V: Storable> IndexQuery<K, V> {
         self
     }
 
-    /// Ends the read after so many rows. A page with fewer rows is the last one.
+    /// Ends the read after so many rows. A page with fewer rows is the last one. The rows of one
+    /// actor with the same key count as one, so that no page ends among them.
     pub fn limit(mut self, rows: usize) -> Self {
         self.query.limit = rows;
         self
@@ -145,14 +146,22 @@ impl<K: TableKey, V: Storable> IntoFuture for IndexQuery<K, V> {
         let reading = self.query.read();
         Box::pin(async move {
             let (rows, system) = reading.await?;
-            let decode = |(position, value): (String, _)| {
-                let (key, actor) = split_position(&position, decode_key)?;
-                let value = decode_value(&system, value)?;
+            let decode = |position: &str, archive: &[u8]| {
+                let (key, actor) = split_position(position, decode_key)?;
+                let value = decode_value(&system, archive.to_vec())?;
                 Some(IndexRow { key, actor, value })
             };
-            let rows: Option<_> = rows.into_iter().map(decode).collect();
+            let decode_all = || {
+                let mut decoded = Vec::new();
+                for (position, values) in &rows {
+                    for archive in split_values(values)? {
+                        decoded.push(decode(position, archive)?);
+                    }
+                }
+                Some(decoded)
+            };
             let damaged = || ReadError::Damaged("a row of the index cannot be decoded".to_owned());
-            rows.ok_or_else(|| IndexError::Unavailable(damaged()))
+            decode_all().ok_or_else(|| IndexError::Unavailable(damaged()))
         })
     }
 }
@@ -220,8 +229,9 @@ impl fmt::Display for IndexError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Incomplete => f.write_str(
-                "the index is not complete; try again, see `quorate status`, and check that each node \
-                 which runs these actors registers this version of the index",
+                "the index is not complete; `quorate status` tells whether it is being filled or fails \
+                 for a state; otherwise check that each node which runs these actors registers this \
+                 version of the index",
             ),
             Self::TooManyRows => write!(f, "the range has more than {ROWS_MAX} rows; read it by `limit` and `after`"),
             Self::Unavailable(error) => write!(f, "the index was not read: {error}"),
