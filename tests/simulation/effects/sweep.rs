@@ -33,7 +33,7 @@ fn finds_an_effect_before_its_save() {
     is_found(
         ActorMutation::SendsEarly,
         purchases,
-        "under two keys | was never saved",
+        "under two keys | was never saved | , and not [",
     );
 }
 
