@@ -18,7 +18,7 @@ struct OtherDesk;
 
 #[actor(name = "tests::FlowDesk")]
 impl OtherDesk {
-    pub fn note(&mut self, _number: u64) {}
+    pub fn note(&mut self, _number: f32) {}
 
     pub fn unknown(&mut self) {}
 }
@@ -37,7 +37,7 @@ async fn a_flood_of_refused_casts_gets_few_answers_that_count_them_all() {
         assert!(server.system.terminate(&server.desk).await);
         let floods: [&dyn Fn() -> bool; 3] = [
             &|| client.desk.note(0).cast().is_ok(),
-            &|| other.note(0).cast().is_ok(),
+            &|| other.note(0.0).cast().is_ok(),
             &|| other.unknown().cast().is_ok(),
         ];
         assert!((0..10).all(|_| floods[0]()));

@@ -31,7 +31,7 @@ macro_rules! version {
             impl Cart {
                 #[init]
                 fn open(#[saved(from = Older)] items: Option<$number>) -> Self {
-                    Self(items.unwrap_or(0))
+                    Self(items.unwrap_or_default())
                 }
 
                 /// Returns the number of items, and the cart's node.
@@ -39,9 +39,12 @@ macro_rules! version {
                     &mut self,
                     cx: &mut Context<Self>,
                 ) -> Option<(u64, String)> {
-                    self.0 += 1;
+                    self.0 += $number::from(true);
                     cx.save(&self.0).await.ok()?;
-                    Some((self.0.into(), cx.system().node().name.to_string()))
+                    Some((
+                        f64::from(self.0) as u64,
+                        cx.system().node().name.to_string(),
+                    ))
                 }
             }
 
@@ -52,7 +55,8 @@ macro_rules! version {
             impl Importer {
                 #[init]
                 fn open(feed: $number, #[saved] position: Option<u64>) -> Result<Self, String> {
-                    let importer = (feed > 0).then(|| Self(feed, position.unwrap_or(0)));
+                    let importer =
+                        (f64::from(feed) > 0.0).then(|| Self(feed, position.unwrap_or(0)));
                     importer.ok_or_else(|| "there is no feed 0".to_owned())
                 }
 
@@ -63,7 +67,7 @@ macro_rules! version {
                 ) -> Option<(u64, u64)> {
                     self.1 += 1;
                     cx.save(&self.1).await.ok()?;
-                    Some((self.0.into(), self.1))
+                    Some((f64::from(self.0) as u64, self.1))
                 }
             }
 
@@ -83,7 +87,8 @@ macro_rules! version {
 }
 
 version!(old, u16, u8);
-version!(new, u32, u16);
+// One integer would convert to the other, so the new type is none.
+version!(new, f32, u16);
 
 type Program = fn(ClusterBuilder) -> ClusterBuilder;
 
@@ -167,8 +172,8 @@ fn children_with_new_arguments_start_and_go_on_beside_an_old_node() {
     simulate(async || {
         let cluster = half_upgraded(old::importers, new::importers).await;
         let importers = cluster.node("south", 0).supervisor(new::IMPORTERS);
-        for feed in 1..=24 {
-            let started = importers.start(&feed.to_string(), feed).await;
+        for feed in 1..=24_u8 {
+            let started = importers.start(&feed.to_string(), feed.into()).await;
             let has_failed = matches!(started, Err(StartChildError::Failed(_)));
             assert!(!has_failed, "{started:?}");
         }
@@ -200,7 +205,7 @@ fn a_child_goes_on_from_arguments_of_an_older_type() {
         let next = |node| {
             new::importers(node)
                 .arguments_from(new::IMPORTERS, |feed: u8| feed.into())
-                .arguments_from(new::IMPORTERS, |feed: u16| u32::from(feed) * 10)
+                .arguments_from(new::IMPORTERS, |feed: u16| f32::from(feed) * 10.0)
         };
         let cluster = upgrade_importer(next).await;
         let importer = cluster.node("east", 0).supervisor(new::IMPORTERS).get("a");
@@ -214,7 +219,7 @@ fn a_child_with_unknown_arguments_keeps_its_state_and_says_what_to_write() {
         let cluster = upgrade_importer(new::importers).await;
         let importers = cluster.node("east", 0).supervisor(new::IMPORTERS);
         let called = importers.get("a").import().timeout(PATIENCE).await;
-        let started = importers.start("a", 8).await;
+        let started = importers.start("a", 8.0).await;
         let listed = importers.children().await;
         for error in [
             format!("{called:?}"),
@@ -226,8 +231,8 @@ fn a_child_with_unknown_arguments_keeps_its_state_and_says_what_to_write() {
 
         // Neither a stop nor a start that fails deletes the position.
         importers.stop("a").await.expect("it is in the list");
-        importers.start("a", 0).await.expect_err("its init fails");
-        let importer = importers.start("a", 8).await.expect("it starts");
+        importers.start("a", 0.0).await.expect_err("its init fails");
+        let importer = importers.start("a", 8.0).await.expect("it starts");
         assert_eq!(importer.import().timeout(PATIENCE).await, Ok(Some((8, 2))));
     });
 }
@@ -249,7 +254,7 @@ async fn position_after_a_stop_beside_an_old_node(next: Program) -> u64 {
     cluster.settle().await.expect("it settles");
     let importers = new.supervisor(new::IMPORTERS);
     importers.stop("a").await.expect("it is in the list");
-    let importer = importers.start("a", 8).await.expect("it starts");
+    let importer = importers.start("a", 8.0).await.expect("it starts");
     let imported = importer.import().timeout(PATIENCE).await;
     imported.expect("it answers").expect("it saves").1
 }
