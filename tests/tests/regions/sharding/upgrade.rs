@@ -14,6 +14,7 @@ const REGIONS: [(&str, usize); 3] = [("east", 1), ("south", 1), ("west", 1)];
 /// arguments.
 macro_rules! version {
     ($version:ident, $number:ident, $older:ident) => {
+        #[allow(clippy::cast_sign_loss, reason = "no number is negative")]
         mod $version {
             use quorate::prelude::*;
             use quorate_regions::{ClusterBuilder, ClusterSupervisor};
