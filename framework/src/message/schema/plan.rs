@@ -90,6 +90,14 @@ impl Conversion {
         }
     }
 
+    /// As [`between`](Self::between), for stored data. That is never narrowed, because its writer
+    /// may have a `from` for the narrow type, which would run a second time (rule E12).
+    pub(crate) fn of_stored(writer: &Layout, reader: &Layout) -> Result<Self, Mismatch> {
+        let plan = Self::between(writer, reader)?;
+        let refusal = plan.narrowed.first().map(|it| Mismatch::narrowed(it));
+        refusal.map_or(Ok(plan), Err)
+    }
+
     /// As [`between`](Self::between), but rewrites the archives of equal types too.
     ///
     /// # Errors

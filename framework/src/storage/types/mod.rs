@@ -165,7 +165,7 @@ impl StoredTypes {
         let readers = self
             .readers
             .iter()
-            .map(|it| Conversion::between(writer, &it.layout));
+            .map(|it| Conversion::of_stored(writer, &it.layout));
         let mut all: Vec<_> = readers.enumerate().collect();
         // A type with the writer's integers is the one that the `from` was written for.
         let changes = |it: &ReaderConversion| it.1.as_ref().map(|it| it.changes_integers).ok();
@@ -223,7 +223,7 @@ impl Readability {
         };
         let writer = data.writer().ok_or_else(|| Mismatch::new("has no schema"));
         writer
-            .and_then(|it| Conversion::between(&it, listed)?.apply(&data.body()))
+            .and_then(|it| Conversion::of_stored(&it, listed)?.apply(&data.body()))
             .map_or_else(Self::Unreadable, |_| Self::ThisValue)
     }
 }

@@ -98,7 +98,8 @@ impl PresentType {
             return;
         }
         let shapes: BTreeSet<_> = readers.iter().map(|it| it.layout.shape).collect();
-        let reads_new = |old: &&OwnSchema| Conversion::between(self.written(), &old.layout).is_ok();
+        let reads_new =
+            |old: &&OwnSchema| Conversion::of_stored(self.written(), &old.layout).is_ok();
         if shapes.len() < readers.len() {
             report.errors.push(format!(
                 "{subject}: a `from` never runs, because two of the types have the same structure; \
@@ -179,36 +180,42 @@ struct Wording {
     values: &'static str,
     /// The remedy for any change.
     last_resort: &'static str,
+    /// The consequence of a wider integer.
+    wider: &'static str,
 }
 
 const STATE: Wording = Wording {
     root: "",
     values: "saved states",
     last_resort: "keep the old type and add `#[saved(from = OldState)]`",
+    wider: "is wider, so there is no way back: older versions refuse all new",
 };
 const TABLE: Wording = Wording {
-    root: "",
     values: "entries",
     last_resort: "keep the old type and add it to the table by `Table::from`",
+    ..STATE
 };
 const EFFECT: Wording = Wording {
-    root: "",
     values: "inputs",
     last_resort: "keep the effect and its function, and add one with another name",
+    ..STATE
 };
 const CHILDREN: Wording = Wording {
-    root: "",
     values: "arguments of children",
     last_resort: "keep the old type and add `.arguments_from(NAME, |old: OldArguments| ..)`",
+    ..STATE
 };
 const ARGUMENTS: Wording = Wording {
     root: "",
     values: "calls and reminders",
     last_resort: "keep the method and add one with another name",
+    wider: "is wider, so older versions refuse its large values in calls, and all its values in \
+            saved",
 };
 const REPLY: Wording = Wording {
     root: "reply",
     values: "replies",
+    wider: "is wider; if its value does not fit the old type, older versions refuse the",
     ..ARGUMENTS
 };
 
@@ -266,6 +273,7 @@ impl Verdict {
             root,
             values,
             last_resort,
+            wider,
         } = wording;
         let mut refuse = |mut mismatch: Mismatch, reader: &str| {
             mismatch.path.insert_str(0, root);
@@ -310,11 +318,7 @@ impl Verdict {
                 way_back.unknown_fields,
                 "is new; if it is set, older versions refuse the",
             ),
-            (
-                way_back.narrowed,
-                "is wider; if its value does not fit the old type, or their Quorate is before \
-                 0.1.3, older versions refuse the",
-            ),
+            (way_back.narrowed, wider),
             (
                 way_back.unknown_variants,
                 "is new; if it is used, older versions refuse the",

@@ -287,3 +287,11 @@ fn a_refusal_has_the_path_of_the_value_that_would_be_lost() {
     assert!(refusal(new::Pay::Gift(0, line)).starts_with("`::Gift.1.coupon` is set"));
     assert!(refusal(new::Pay::Card { number: 1 }).starts_with("`::Card` is a variant"));
 }
+
+#[test]
+fn a_narrowed_integer_keeps_its_value_or_is_refused() {
+    assert_becomes(&-128_i64, &i8::MIN);
+    assert!(converted::<_, i8>(&128_i64).is_err());
+    assert!(converted::<_, u32>(&-1_i64).is_err());
+    assert!(converted::<_, u64>(&u128::MAX).is_err());
+}

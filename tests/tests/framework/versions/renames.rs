@@ -64,11 +64,7 @@ impl Desk {
         self.0.clone()
     }
 
-    pub async fn plan(&mut self, cx: &mut Context<Self>) {
-        cx.remind("later", |me| me.add(Stage::Open), MINUTE)
-            .await
-            .unwrap();
-    }
+    pub fn plan(&mut self) {}
 
     pub async fn double(&mut self, cx: &mut Context<Self>) {
         cx.run(DOUBLE.with(2).then(Self::r#yield)).await.unwrap();
@@ -115,33 +111,37 @@ async fn each_version_calls_the_other_and_repeats_its_calls() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn reminders_survive_an_upgrade_and_the_way_back_until_a_value_is_too_wide() {
+async fn states_and_reminders_survive_an_upgrade_and_a_wider_integer_closes_the_way_back() {
     let (system, store) = (System::new("shop"), MemoryStore::default());
     let start_old = async || system.spawn(old::Desk::spec().store(store.clone())).await;
-    let start_new = async || {
-        system
-            .spawn(Desk::spec().store(store.clone()))
-            .await
-            .unwrap()
-    };
-
     let desk = start_old().await.unwrap();
+    desk.put(old::Stage::Payed { sum: 5 }).await.unwrap();
     desk.plan().await.unwrap();
     system.terminate(&desk).await;
-    let desk = start_new().await;
-    sleep(2 * MINUTE).await;
-    desk.plan().await.unwrap();
-    system.terminate(&desk).await;
-    let desk = start_old().await.unwrap();
-    sleep(2 * MINUTE).await;
-    assert_eq!(desk.put(old::Stage::Open).await.unwrap().len(), 3);
-    system.terminate(&desk).await;
 
-    let desk = start_new().await;
-    desk.add(Stage::Paid { cents: 1 << 32 }).await.unwrap();
+    let desk = system.spawn(Desk::spec().store(store.clone())).await;
+    let desk = desk.unwrap();
+    sleep(2 * MINUTE).await;
+    let all = vec![Stage::Paid { cents: 5 }, Stage::Open, Stage::Open];
+    assert_eq!(desk.add(Stage::Open).await, Ok(all));
     system.terminate(&desk).await;
     let error = start_old().await.unwrap_err().to_string();
     assert!(error.contains("`::Payed.sum` is too wide"), "{error}");
+}
+
+#[test]
+fn the_old_program_reads_renamed_data() {
+    #[message]
+    enum Renamed {
+        Open,
+        #[was = "Payed"]
+        Paid {
+            #[was = "sum"]
+            cents: u32,
+        },
+    }
+    let read = read_as(&Renamed::Paid { cents: 5 });
+    assert_eq!(read, Some(old::Stage::Payed { sum: 5 }));
 }
 
 #[tokio::test(start_paused = true)]
@@ -204,19 +204,17 @@ fn read_as<Old: Message, New: Message>(value: &Old) -> Option<New> {
 }
 
 #[test]
-fn an_integer_keeps_its_value_or_is_refused() {
+fn a_stored_integer_is_only_widened() {
     assert_eq!(read_as(&-2_i8), Some(-2_i128));
     assert_eq!(read_as(&u32::MAX), Some(i64::from(u32::MAX)));
     assert_eq!(read_as(&vec![1_u8, 255]), Some(vec![1_u16, 255]));
-    assert_eq!(read_as(&-128_i64), Some(i8::MIN));
-    assert_eq!(read_as::<_, i8>(&128_i64), None);
-    assert_eq!(read_as::<_, u32>(&-1_i64), None);
-    assert_eq!(read_as::<_, u64>(&u128::MAX), None);
+    assert_eq!(read_as::<_, u32>(&1_u64), None);
     assert_eq!(read_as::<_, u64>(&1_i32), None);
     assert_eq!(read_as::<_, i32>(&1_u32), None);
 }
 
 #[message]
+#[derive(Default)]
 struct Euros {
     price: u32,
     note: Option<String>,
@@ -259,6 +257,25 @@ async fn a_wider_integer_does_not_skip_a_from() {
         .unwrap();
     let till = System::new("shop").spawn(Till::spec().store(store)).await;
     assert_eq!(till.unwrap().cents().await, Ok(200));
+}
+
+#[tokio::test]
+async fn a_rollback_does_not_let_a_from_run_twice() {
+    #[actor]
+    #[derive(Default)]
+    struct OldTill(#[saved] Euros);
+    #[actor]
+    impl OldTill {}
+
+    let store = MemoryStore::default();
+    let converted = StoredState::of(&Cents { price: 200 });
+    let saved = quorate::StateStore::save(&store, Some(converted));
+    saved.await.unwrap();
+    let started = System::new("shop")
+        .spawn(OldTill::spec().store(store))
+        .await;
+    let error = started.expect_err("it takes cents for euros").to_string();
+    assert!(error.contains("price` is too wide"), "{error}");
 }
 
 #[test]
