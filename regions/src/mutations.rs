@@ -221,6 +221,10 @@ pub enum Mutation {
     ListsRowsLate,
     /// A list has the values of its rows before they are written (breaks X3).
     ListsValuesEarly,
+    /// Two updates change the rows of one key at the same time (breaks X4).
+    UpdatesWithoutLock,
+    /// A reader of an index asks no shard a second time (breaks X6).
+    AsksShardsOnce,
     /// An index counts as complete although another program has held its shard (breaks X5).
     TrustsAnyFill,
     /// A backup snapshot keeps no old records (breaks B2).

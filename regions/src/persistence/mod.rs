@@ -30,7 +30,7 @@ pub(crate) use backend::ShardBackend;
 pub(crate) use convert::{ShapedBytes, record_of, stored};
 pub(crate) use expiry::RunningKey;
 pub(crate) use indexes::{
-    IndexFunction, IndexId, IndexRange, IndexedPage, KeyIndexes, push_value, row_position,
+    IndexFunction, IndexId, IndexRange, IndexedPage, KeyIndexes, key_start, push_value,
     split_position, split_values,
 };
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};

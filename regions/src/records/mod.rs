@@ -5,9 +5,11 @@
 //! - `table`, `rows`: the ordered table in which a replica keeps them, and its layout.
 //! - `region`: the answers of one region; `reads` has those that change nothing.
 //! - `range`: pages of keys; `fallback` takes them apart for a region with an older format.
+//! - `clustered`: keys that share a bucket, so that a range of them is cheap.
 //! - `holder`: loads, saves, lists and repairs, for the node that has the lease of a shard.
 //! - `import`, `shard_import`: copies all records into a region that recovers.
 
+mod clustered;
 mod fallback;
 mod holder;
 mod import;
@@ -21,6 +23,7 @@ mod rows;
 mod shard_import;
 mod table;
 
+pub(crate) use clustered::{CLUSTERED_END_BYTES, clustered};
 pub(crate) use fallback::format_proof;
 pub use holder::{
     ListedKey, OpTag, RecordFailure, RecordOutcome, RecordTicket, RepairBudget, ShardCommand,

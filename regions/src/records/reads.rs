@@ -6,6 +6,7 @@ use std::io;
 
 use crate::lease::SaveLabel;
 
+use super::clustered::sole_bucket;
 use super::message::{
     DuePage, HeadPage, Order, PAGE_KEYS_MAX, RangePage, RecordReply, ShardRead, ShardSummary,
     ShardUsage,
@@ -92,7 +93,10 @@ fn load_many(
 }
 
 fn range(table: &dyn RowTable, rows: &ShardRows, range: &KeyRange) -> io::Result<RangePage> {
-    let buckets = rows.buckets(table)?;
+    let buckets = match sole_bucket(range).filter(|_| rows.is_of_rows()) {
+        Some(bucket) => [(bucket, rows.bucket(table, bucket)?)].into(),
+        None => rows.buckets(table)?,
+    };
     // A k-way merge: the next row of each bucket, with the rest of that bucket.
     let mut fronts = BTreeMap::new();
     for bucket in buckets.keys() {

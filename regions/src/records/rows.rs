@@ -96,7 +96,7 @@ impl ShardRows {
         rows.map(|row| bucket(row?)).collect()
     }
 
-    fn bucket(&self, table: &dyn RowTable, bucket: u8) -> io::Result<BucketSummary> {
+    pub(super) fn bucket(&self, table: &dyn RowTable, bucket: u8) -> io::Result<BucketSummary> {
         Ok(get(table, &self.key(BUCKET, &[&[bucket]]))?.unwrap_or_default())
     }
 
@@ -227,8 +227,13 @@ impl ShardRows {
     /// Returns whether a key is an entry of a table or a row of an index. Their removal is routine,
     /// and waits for the weekly erasure. The keys "d" and "s" go when a whole table is deleted.
     fn is_entry(&self, key: &str) -> bool {
+        self.is_of_rows() && !key.starts_with(['d', 's'])
+    }
+
+    /// Returns whether this shard has the rows of tables and indexes, and no keys of users.
+    pub(super) fn is_of_rows(&self) -> bool {
         let suffix = self.id.name.as_str().rsplit('.').next();
-        suffix.is_some_and(|it| it.starts_with("rows-")) && !key.starts_with(['d', 's'])
+        suffix.is_some_and(|it| it.starts_with("rows-"))
     }
 
     /// Adds a row to the summaries and lists, or takes it out of them.

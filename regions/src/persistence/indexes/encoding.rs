@@ -6,7 +6,7 @@
 //! "i" index position              (length:u32 archive)+        values; the index has 16 hex digits
 //! "k" actor's key                 a `RowList`                  all rows of one key
 //! "m"                             a `FillRecord`               the indexes that are complete
-//! position = key NUL actor's key
+//! position = key NUL actor's key NUL salt                      see `records/clustered.rs`
 //! ```
 //! Each byte of an encoded key is the character of that number, which keeps the order.
 
@@ -16,16 +16,19 @@ use quorate::SaveError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::Rows;
 use crate::format::{self, FormatVersion};
 use crate::id::{Epoch, hash};
 use crate::mutations::Mutation;
 use crate::persistence::rows::{RowChanges, row_record};
-use crate::records::Record;
+use crate::records::{CLUSTERED_END_BYTES, Record, clustered};
 
 /// The beginning of the keys of all lists, and the first key beyond them.
 pub(super) const LISTS: &str = "k";
 pub(super) const LISTS_END: &str = "l";
 pub(super) const FILL_KEY: &str = "m";
+/// The size of the largest list. During a change, one record has the keys of two lists.
+const LIST_BYTES_MAX: usize = 384 << 10;
 
 /// The hash of the name, the version and the types of an index. Any change makes another index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -58,6 +61,12 @@ impl IndexId {
     pub(super) fn prefix(self) -> String {
         format!("i{:016x}", self.0)
     }
+
+    /// Returns the place of a row in this index.
+    pub(crate) fn position(self, key: &[u8], actor: &str) -> String {
+        let prefix = self.prefix();
+        clustered(format!("{prefix}{}{actor}", key_start(key))).split_off(prefix.len())
+    }
 }
 
 impl RowList {
@@ -65,9 +74,17 @@ impl RowList {
         format!("{LISTS}{actor}")
     }
 
-    pub(super) fn insert(&mut self, index: IndexId, key: &[u8], value: Vec<u8>) {
-        self.rows
-            .insert(index.prefix() + &row_position(key, ""), value);
+    /// Adds the rows of one index, unless the list would get too large. The error continues a
+    /// sentence about the index.
+    pub(super) fn add(&mut self, index: IndexId, rows: Rows) -> Result<(), String> {
+        let row = |(key, values): (Vec<u8>, _)| (index.prefix() + &key_start(&key), values);
+        let rows: BTreeMap<_, Vec<u8>> = rows.into_iter().map(row).collect();
+        let all = self.rows.iter().chain(&rows);
+        if all.map(|(key, it)| key.len() + it.len()).sum::<usize>() > LIST_BYTES_MAX {
+            return Err("and the other indexes get more than 384 KiB from one state".to_owned());
+        }
+        self.rows.extend(rows);
+        Ok(())
     }
 
     /// Adds the writes that lead from this stored list to a new one.
@@ -95,7 +112,7 @@ impl RowList {
             let value = new.rows.get(key);
             if self.rows.get(key) != value {
                 rows.push((
-                    format!("{key}{actor}"),
+                    clustered(format!("{key}{actor}")),
                     value.map(|it| row_record(it.clone().into())),
                 ));
             }
@@ -124,17 +141,17 @@ pub(crate) fn split_values(mut values: &[u8]) -> Option<Vec<&[u8]>> {
     Some(archives)
 }
 
-/// Returns the place of a row in its index.
-pub(crate) fn row_position(key: &[u8], actor: &str) -> String {
-    let key = key.iter().copied().map(char::from);
-    key.chain(['\0']).chain(actor.chars()).collect()
+/// Returns the beginning of the positions of all rows with this key.
+pub(crate) fn key_start(key: &[u8]) -> String {
+    key.iter().copied().map(char::from).chain(['\0']).collect()
 }
 
-/// Undoes [`row_position`]. `decode` takes a key off its input.
+/// Undoes [`IndexId::position`]. `decode` takes a key off its input.
 pub(crate) fn split_position<K>(
     position: &str,
     decode: impl FnOnce(&mut &[u8]) -> Option<K>,
 ) -> Option<(K, String)> {
+    let position = position.get(..position.len().checked_sub(CLUSTERED_END_BYTES)?)?;
     let bytes: Vec<_> = position
         .chars()
         .map_while(|it| u8::try_from(it).ok())
@@ -187,7 +204,7 @@ mod tests {
             ("a\0", "a"),
             ("é", ""),
         ];
-        let positions = rows.map(|(key, actor)| row_position(&encode_key(key), actor));
+        let positions = rows.map(|(key, actor)| IndexId(1).position(&encode_key(key), actor));
         assert!(positions.is_sorted());
         for ((key, actor), position) in rows.into_iter().zip(positions) {
             let split = split_position(&position, decode_key::<String>);
@@ -200,7 +217,8 @@ mod tests {
         let (mut list, mut steps) = (RowList::default(), Steps::default());
         let mut values = Vec::new();
         push_value(&mut values, &[7]);
-        list.insert(IndexId(0xab), &[0x21, 0xff], values);
+        list.add(IndexId(0xab), [(vec![0x21, 0xff], values)].into())
+            .unwrap();
         RowList::default()
             .change_to(&list, "ann", &mut steps)
             .unwrap();
@@ -208,7 +226,7 @@ mod tests {
         let listed = |value: &[u8]| [&[4, 1, 21], key.as_bytes(), value].concat();
         let expected = [
             ("kann".to_owned(), listed(&[0])),
-            (format!("{key}ann"), vec![1, 0, 0, 0, 7]),
+            (format!("{key}ann\0 S"), vec![1, 0, 0, 0, 7]),
             ("kann".to_owned(), listed(&[5, 1, 0, 0, 0, 7])),
         ];
         assert_eq!(

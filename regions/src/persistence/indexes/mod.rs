@@ -19,7 +19,7 @@ use quorate::host::Mutex;
 use quorate::{SaveError, StoredState};
 use tokio::sync::{Notify, Semaphore, watch};
 
-pub(crate) use self::encoding::{IndexId, push_value, row_position, split_position, split_values};
+pub(crate) use self::encoding::{IndexId, key_start, push_value, split_position, split_values};
 use self::fill::Fill;
 pub(crate) use self::pages::{IndexRange, IndexedPage};
 pub(crate) use self::update::KeyIndexes;

@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::encoding::{IndexId, RowList, Steps, decode};
 use super::state_of;
 use crate::backoff::Backoff;
+use crate::mutations::Mutation;
 use crate::persistence::{ShardRecords, stored};
 use crate::records::Record;
 use crate::report::{ActorProblem, metrics};
@@ -94,7 +95,10 @@ impl ShardRecords {
         is_pass: bool,
     ) -> Result<(), SaveError> {
         let (host, mut turns) = (self.index_rows()?, Vec::new());
-        for key in &keys {
+        for key in keys
+            .iter()
+            .filter(|_| !Mutation::UpdatesWithoutLock.is_planted())
+        {
             turns.push(self.indexes.locks.lock(key).await);
         }
         // The states are read under the locks, or an older one could overwrite the rows of a newer.
@@ -148,16 +152,10 @@ impl ShardRecords {
     ) -> RowList {
         let (state, mut list, mut problem) = (state_of(record), RowList::default(), None);
         for index in self.backend.indexes() {
-            match index.rows_of(state.as_ref()) {
-                Ok(rows) => {
-                    for (row, value) in rows {
-                        list.insert(index.id, &row, value);
-                    }
-                }
-                Err(why) => {
-                    failed.insert(index.id);
-                    problem = Some(format!("`{}` {why}", index.name));
-                }
+            let rows = index.rows_of(state.as_ref());
+            if let Err(why) = rows.and_then(|it| list.add(index.id, it)) {
+                failed.insert(index.id);
+                problem = Some(format!("`{}` {why}", index.name));
             }
         }
         let mut failing = self.indexes.failing.lock();

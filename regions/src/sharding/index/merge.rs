@@ -3,6 +3,7 @@
 
 use std::cmp::Ordering;
 
+use crate::mutations::Mutation;
 use crate::persistence::{IndexRange, IndexedPage};
 use crate::records::PAGE_KEYS_MAX;
 
@@ -45,6 +46,7 @@ impl Merge {
             let mut range = self.range.clone();
             let rows = match progress {
                 ShardProgress::Unasked => share(self.shards.len()),
+                ShardProgress::ReadUpTo(_) if Mutation::AsksShardsOnce.is_planted() => return None,
                 ShardProgress::ReadUpTo(last)
                     if last_row.is_none_or(|it| self.order(last, &it.0).is_lt()) =>
                 {

@@ -12,7 +12,7 @@ use quorate::{Actor, System, TableKey};
 
 use super::Index;
 use super::merge::Merge;
-use crate::persistence::{IndexRange, row_position, split_position, split_values};
+use crate::persistence::{IndexId, IndexRange, key_start, split_position, split_values};
 use crate::sharding::caller::{KeyedActors, NamedRecords, ReadError};
 
 /// The most rows that one read returns.
@@ -126,7 +126,8 @@ impl<K: TableKey, V: Storable> IndexQuery<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.query.after = Some(row_position(&encode_key(key), actor));
+        let index = IndexId(self.query.range.index);
+        self.query.after = Some(index.position(&encode_key(key), actor));
         self
     }
 
@@ -171,17 +172,21 @@ type EncodedRows = (Vec<(String, Vec<u8>)>, System);
 
 impl UntypedQuery {
     fn narrow(&mut self, start: Bound<Vec<u8>>, end: Bound<Vec<u8>>) {
-        let first = |key: &[u8]| row_position(key, "");
-        let beyond =
-            |key: &[u8]| first(key).strip_suffix('\0').unwrap_or_default().to_owned() + "\u{1}";
+        let beyond = |key: &[u8]| {
+            key_start(key)
+                .strip_suffix('\0')
+                .unwrap_or_default()
+                .to_owned()
+                + "\u{1}"
+        };
         match start {
-            Bound::Included(key) => self.begin_at(first(&key)),
+            Bound::Included(key) => self.begin_at(key_start(&key)),
             Bound::Excluded(key) => self.begin_at(beyond(&key)),
             Bound::Unbounded => {}
         }
         match end {
             Bound::Included(key) => self.end_before(beyond(&key)),
-            Bound::Excluded(key) => self.end_before(first(&key)),
+            Bound::Excluded(key) => self.end_before(key_start(&key)),
             Bound::Unbounded => {}
         }
     }

@@ -1,0 +1,44 @@
+//! Keeps the rows of an index in one bucket, so that a range of them costs one seek in place of 64
+//! (K20). Pure code. These bytes are stored for ever.
+//!
+//! ```text
+//! clustered key = prefix text NUL salt        the prefix is "i" and 16 further bytes
+//! ```
+//! The salt is two characters that give the key the bucket of its prefix. So a region that does not
+//! know of such keys stores and finds them like all others.
+
+use std::ops::RangeInclusive;
+
+use super::range::KeyRange;
+use super::record::bucket_of;
+
+const PREFIX_BYTES: usize = 17;
+/// The characters of a salt. The chance that none of their pairs fits is below 2⁻²⁰⁰.
+const SALT: RangeInclusive<char> = ' '..='~';
+/// The length of the NUL and the salt.
+pub(crate) const CLUSTERED_END_BYTES: usize = 3;
+
+/// Adds the end to a prefix and a text. Keys keep the order of their texts, unless one text
+/// continues another with a NUL.
+pub(crate) fn clustered(mut key: String) -> String {
+    let (bucket, length) = (bucket_of_prefix(&key), key.len());
+    for (first, second) in SALT.flat_map(|first| SALT.map(move |second| (first, second))) {
+        key.truncate(length);
+        key.extend(['\0', first, second]);
+        if Some(bucket_of(&key)) == bucket {
+            break;
+        }
+    }
+    key
+}
+
+/// Returns the bucket that has all keys of a range in a shard of rows, if they are clustered.
+pub(super) fn sole_bucket(range: &KeyRange) -> Option<u8> {
+    let has_one_prefix = range.from.get(..PREFIX_BYTES) == range.to.get(..PREFIX_BYTES);
+    bucket_of_prefix(&range.from).filter(|_| has_one_prefix)
+}
+
+fn bucket_of_prefix(key: &str) -> Option<u8> {
+    let prefix = key.get(..PREFIX_BYTES).filter(|it| it.starts_with('i'));
+    prefix.map(bucket_of)
+}
