@@ -61,7 +61,7 @@ pub(crate) struct ClockReading {
 }
 
 impl ClockReading {
-    pub(super) async fn of(clock: &dyn WallClock) -> Self {
+    pub(crate) async fn of(clock: &dyn WallClock) -> Self {
         Self::new(clock, clock.now().await)
     }
 

@@ -71,7 +71,7 @@ pub use self::stores::{
     SpaceId, StateIndexes, StateStore, Storing,
 };
 pub use self::tables::TableKey;
-pub(crate) use self::tables::{EntryExpiry, StoredTable, Sweep, expiry_of, sealed, value_head};
+pub(crate) use self::tables::{StoredTable, Sweep, expiry_of, sealed, value_head};
 pub(crate) use self::types::UsedTables;
 pub use self::types::{Readability, StoredTypes};
 pub(crate) use self::unattended::empty_outbox;

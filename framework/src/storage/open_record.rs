@@ -161,7 +161,8 @@ impl OpenRecord {
             || !next.extras.receipts.is_empty()
             || changes.iter().any(|it| it.needs_time(&next));
         let clock = needs_time.then(|| self.store.clock());
-        let (entries, needs_load) = (self.entries().cloned(), self.needs_load);
+        let entries = (self.entries()).map(|it| (Arc::clone(it), self.store.bytes_max()));
+        let needs_load = self.needs_load;
         async move {
             if needs_load {
                 return Err(SaveError::InDoubt);
@@ -171,8 +172,8 @@ impl OpenRecord {
                 now = ClockReading::of(&*clock).await;
                 next.extras.receipts.drop_expired(now.passed);
             }
-            if let Some(entries) = entries {
-                adds_value = Draft::new(&entries, &mut next, now).apply_all(
+            if let Some((entries, bytes_max)) = entries {
+                adds_value = Draft::new(&entries, &mut next, now, bytes_max).apply_all(
                     changes,
                     serving,
                     moves_receipts,

@@ -3,6 +3,7 @@
 use std::time::SystemTime;
 
 use quorate::testing::SimulationError;
+use quorate::{ReadError, Table};
 use quorate_regions::prelude::*;
 use tokio::time::{Instant, sleep};
 
@@ -13,6 +14,9 @@ pub(super) static ACCOUNT: Name<Account> = Name::new("account");
 pub(super) static CUSTOMERS: Name<Account> = Name::new("customers");
 
 const DELAY: Duration = Duration::from_secs(5);
+
+static BRIEF: Table<u8, ()> = Table::new("brief").keep_for(DELAY);
+static LASTING: Table<u8, ()> = Table::new("lasting").keep_for(Duration::from_hours(8));
 
 #[actor]
 pub(super) struct Account {
@@ -42,6 +46,15 @@ impl Account {
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
         cx.save(&self.balance).send(to.deposit()).await
+    }
+
+    pub(super) async fn put_tokens(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.put(BRIEF, &0, &()).put(LASTING, &0, &()).await
+    }
+
+    /// Returns whether the brief token and the lasting one are valid.
+    pub(super) async fn tokens(&self, cx: &mut Context<Self>) -> Result<[bool; 2], ReadError> {
+        Ok([cx.get(BRIEF, &0).await?, cx.get(LASTING, &0).await?].map(|it| it.is_some()))
     }
 
     pub(super) async fn ring_once(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {

@@ -4,7 +4,7 @@ use std::error::Error;
 use std::time::{Duration, SystemTime};
 
 use quorate::host::ActorMutation;
-use quorate::testing::Simulation;
+use quorate::testing::{Simulation, SimulationError};
 use quorate_regions::ClusterBuilder;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::mutations::Mutation;
@@ -141,10 +141,37 @@ fn finds_a_first_save_by_the_own_clock() {
     is_found(Mutation::TakesOwnTime, first_save, "booked twice");
 }
 
-/// The node wins its lease when the other regions return, between two requests for the time.
 async fn first_save() -> Outcome {
     let cluster = start("south", account::singleton).await?;
-    let [east, south, west] = nodes(&cluster);
+    let account = || cluster.node("south", 0).singleton(ACCOUNT);
+    first_call(&cluster, async || deposit(&account(), 1).await).await?;
+    sleep(5 * SECOND).await;
+    assert_eq!(deposit(&account(), 1).await?, 1, "it was booked twice");
+    Ok(())
+}
+
+#[test]
+fn entries_expire_by_the_time_of_the_cluster_from_the_first_call_on() {
+    Simulation::new().seeds(3).replays(0).run(async || {
+        let cluster = start("south", account::singleton).await?;
+        let account = || cluster.node("south", 0).singleton(ACCOUNT);
+        let put = async || Ok(account().put_tokens().timeout(ROUND).await??);
+        first_call(&cluster, put).await?;
+        sleep(10 * SECOND).await;
+        assert_eq!(account().tokens().await??, [false, true]);
+        let read = async || Ok(account().tokens().timeout(ROUND).await??);
+        assert_eq!(first_call(&cluster, read).await?, [false, true]);
+        Outcome::Ok(())
+    });
+}
+
+/// Restarts `south` with a slow clock, and makes a call at once. That node wins its lease when the
+/// other regions return, between two requests for the time.
+async fn first_call<T>(
+    cluster: &TestCluster,
+    call: impl AsyncFnOnce() -> Result<T, SimulationError>,
+) -> Result<T, SimulationError> {
+    let [east, south, west] = nodes(cluster);
     south.leave().await?;
     tokio::join!(east.kill(), west.kill());
     south.set_wall_clock(SystemTime::now() - ERROR);
@@ -155,13 +182,9 @@ async fn first_save() -> Outcome {
     };
     let first = async {
         south.restart().await?;
-        deposit(&south.singleton(ACCOUNT), 1).await
+        call().await
     };
-    tokio::try_join!(others, first)?;
-    sleep(5 * SECOND).await;
-    let balance = deposit(&south.singleton(ACCOUNT), 1).await?;
-    assert_eq!(balance, 1, "it was booked twice");
-    Ok(())
+    Ok(tokio::try_join!(others, first)?.1)
 }
 
 #[test]

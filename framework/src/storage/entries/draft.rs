@@ -9,7 +9,7 @@ use super::{ActorEntries, KnownEntries};
 use crate::mutations::ActorMutation;
 use crate::storage::clock::ClockReading;
 use crate::storage::outbox::RELEASED_MARK_LASTS;
-use crate::storage::tables::{EncodedEntry, StoredTable, Sweep};
+use crate::storage::tables::{EncodedEntry, StoredTable, Sweep, with_expiry};
 use crate::storage::{Change, Contents, Mark, SaveError, SpaceId, UnsentMessage};
 
 /// The size up to which the entries of a space, or the idempotency keys, stay in the record.
@@ -42,6 +42,8 @@ pub(crate) struct Draft<'a> {
     known: MutexGuard<'a, KnownEntries>,
     next: &'a mut Contents,
     now: ClockReading,
+    /// The size of the largest record that the store takes.
+    bytes_max: usize,
     adds_value: bool,
     /// Whether the save handles a durable message.
     drains: bool,
@@ -68,12 +70,14 @@ impl<'a> Draft<'a> {
         entries: &'a ActorEntries,
         next: &'a mut Contents,
         now: ClockReading,
+        bytes_max: usize,
     ) -> Self {
         Self {
             entries,
             known: entries.known.lock(),
             next,
             now,
+            bytes_max,
             adds_value: false,
             drains: false,
         }
@@ -152,7 +156,9 @@ impl<'a> Draft<'a> {
     fn take_deliveries(&mut self, serving: Option<u64>) {
         if let Some(space) = self.next.extras.spaces.outbox() {
             let mut outbox = self.entries.outbox.lock();
-            outbox.save_answers(|it, answer| self.next.take_answer(it, answer, self.now, serving));
+            outbox.save_answers(|it, answer| {
+                (self.next).take_answer(it, answer, (self.now, serving), self.bytes_max)
+            });
             for (key, value) in outbox.take_unsaved(self.next.number) {
                 self.set(space, key, value);
             }
@@ -174,12 +180,13 @@ impl<'a> Draft<'a> {
         tail.drop_others(self.next.number, spaces);
     }
 
-    fn put(&mut self, entry: EncodedEntry, serving: Option<u64>) {
-        if let Some(expiry) = entry.expiry
-            && let Some(table) = StoredTable::of_entry(&entry.key)
-            && let Some(reminder) = Sweep::plan(self.next, table.0, expiry.at, expiry.kept)
-        {
-            reminder.apply(self.next, self.now, serving);
+    fn put(&mut self, mut entry: EncodedEntry, serving: Option<u64>) {
+        if let Some((kept, table)) = entry.kept.zip(StoredTable::of_entry(&entry.key)) {
+            let expires = self.now.latest.saturating_add(kept);
+            entry.value = with_expiry(&entry.value, expires);
+            if let Some(reminder) = Sweep::plan(self.next, table.0, expires, kept) {
+                reminder.apply(self.next, self.now, serving);
+            }
         }
         let present = self.next.extras.spaces.tables();
         if present.is_none() {

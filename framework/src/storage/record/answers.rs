@@ -9,14 +9,18 @@ use super::change::{Change, DueTime};
 use super::encoding::PackedInput;
 use super::packed::{Contents, Reminder, SavedMessage};
 use crate::mutations::ActorMutation;
+use crate::runtime::log_limiter::log_limited;
 use crate::storage::clock::ClockReading;
 use crate::storage::{StoredState, UnsentMessage};
 
 /// The beginning of the name of each reminder that is an answer.
-const ANSWER_NAME: &str = "quorate.answer.";
+pub(super) const ANSWER_NAME: &str = "quorate.answer.";
 /// The most answers in a record, and the size from which it takes no further one.
 const ANSWERS_MAX: usize = 256;
 const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// Estimates of the size of a reminder without its arguments, and of the other parts of a record.
+const REMINDER_BYTES: usize = 128;
+const RESERVE_BYTES: usize = 1 << 10;
 /// The sequence numbers that belong to one millisecond. All numbers fit into JSON.
 const SEQUENCES_PER_MILLI: u64 = 1_000;
 
@@ -72,13 +76,14 @@ impl EffectNotes {
 }
 
 impl Contents {
-    /// Adds the answer of an effect, unless its state has ended. Returns false if there is no room.
+    /// Adds the answer of an effect, unless its state has ended. Returns false if there is no room,
+    /// among the answers or in a record of at most `bytes_max`.
     pub(crate) fn take_answer(
         &mut self,
         effect: &UnsentMessage,
         answer: &StoredState,
-        now: ClockReading,
-        serving: Option<u64>,
+        (now, serving): (ClockReading, Option<u64>),
+        bytes_max: usize,
     ) -> bool {
         let number = effect.mark.number;
         let is_wanted = (1..=number).contains(&self.extras.effects.answered_from);
@@ -88,6 +93,14 @@ impl Contents {
         let answers = || self.extras.reminders.iter().filter(|it| it.is_answer());
         let bytes: usize = answers().map(|it| it.message.arguments.bytes.len()).sum();
         if answers().count() >= ANSWERS_MAX || bytes >= ANSWER_BYTES_MAX {
+            return false;
+        }
+        let reminders = self.extras.reminders.iter();
+        let taken: usize =
+            (reminders.map(|it| it.message.arguments.bytes.len() + REMINDER_BYTES)).sum();
+        let taken = taken + self.state.as_ref().map_or(0, |it| it.bytes.len());
+        if taken + answer.bytes.len() + RESERVE_BYTES > bytes_max {
+            log_limited!(target: "quorate::exit", WARN, "the answer of an effect waits, because it does not fit beside the state of its actor; let the actor save less", method);
             return false;
         }
         // Two lives of an outbox may have the same numbers.

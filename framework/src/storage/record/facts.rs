@@ -26,9 +26,12 @@ impl ReminderFacts {
     /// Returns whether Quorate has set the reminder: for the answer of an effect, or for entries
     /// that expire.
     pub fn is_built_in(&self) -> bool {
-        ["quorate.answer.", "quorate.expiry."]
-            .iter()
-            .any(|it| self.name.starts_with(it))
+        self.is_answer() || self.name.starts_with("quorate.expiry.")
+    }
+
+    /// Returns whether the reminder has the answer of an effect.
+    pub fn is_answer(&self) -> bool {
+        self.name.starts_with(super::answers::ANSWER_NAME)
     }
 }
 

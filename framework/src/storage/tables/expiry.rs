@@ -15,6 +15,7 @@ use crate::mutations::ActorMutation;
 use crate::storage::record::PackedInput;
 use crate::storage::{Change, Contents, DueTime, EntryChange, RowRange, SavedMessage, StoredState};
 
+const HEAD_BYTES: usize = 16;
 const MAGIC: &[u8] = b"\xffQexpire";
 const NEVER: u64 = u64::MAX;
 /// The method of each sweep, which no actor can have. Its reminder adds the name of the table.
@@ -22,6 +23,10 @@ const METHOD: &str = "quorate.expiry";
 /// The most sweeps within the time for which entries are kept, and their shortest pause.
 const SWEEPS_MAX: u64 = 4;
 const PAUSE_MIN: u64 = 60_000;
+/// The entries that a pass reads for each put meanwhile, so that it keeps up with any load, and the
+/// most that one turn reads for that reason.
+const READS_PER_PUT: u64 = 4;
+const OWED_MAX: u64 = 16_384;
 
 /// The progress of the removals in one table.
 pub(crate) struct Sweep {
@@ -32,17 +37,29 @@ pub(crate) struct Sweep {
     earliest: u64,
     /// The key at which the pass goes on; empty between two passes.
     from: Vec<u8>,
+    /// The number of entries that the pass must read before the next message.
+    owed: u64,
 }
 
-/// Returns the bytes between the head of a value and its archive.
-pub(super) fn expiry_block(expires: Option<u64>, archive: &[u8]) -> Vec<u8> {
-    let expires = expires.or(archive.starts_with(MAGIC).then_some(NEVER));
-    expires.map_or_else(Vec::new, |it| [MAGIC, &it.to_le_bytes()].concat())
+/// Returns the bytes between the head of a value and its archive, with no time yet.
+pub(super) fn expiry_block(expires: bool, archive: &[u8]) -> Vec<u8> {
+    if expires || archive.starts_with(MAGIC) {
+        [MAGIC, &NEVER.to_le_bytes()].concat()
+    } else {
+        Vec::new()
+    }
+}
+
+/// Sets the time in a value that has such a block.
+pub(crate) fn with_expiry(value: &[u8], expires: u64) -> Bytes {
+    let (start, rest) = value.split_at(HEAD_BYTES + MAGIC.len());
+    let time = expires.to_le_bytes();
+    [start, &time, &rest[time.len()..]].concat().into()
 }
 
 /// Returns the time from which a stored value is gone, if it has one.
 pub(crate) fn expiry_of(value: &[u8]) -> Option<u64> {
-    let rest = value.get(16..)?.strip_prefix(MAGIC)?;
+    let rest = value.get(HEAD_BYTES..)?.strip_prefix(MAGIC)?;
     PackedInput(rest).number().filter(|it| *it != NEVER)
 }
 
@@ -50,12 +67,13 @@ impl Sweep {
     /// Returns the sweep that a reminder stands for, unless it is one of the actor's own.
     pub(crate) fn of(message: &SavedMessage) -> Option<Self> {
         let arguments = (message.method == METHOD).then_some(&message.arguments)?;
-        let (table, pause, earliest, from) = arguments.read()?.ok()?;
+        let (table, pause, earliest, from, owed) = arguments.read()?.ok()?;
         Some(Self {
             table,
             pause,
             earliest,
             from,
+            owed,
         })
     }
 
@@ -66,6 +84,7 @@ impl Sweep {
             pause: PAUSE_MIN.max(kept / SWEEPS_MAX),
             earliest: NEVER,
             from: Vec::new(),
+            owed: 0,
         };
         let (name, due) = (
             sweep.name(),
@@ -78,6 +97,7 @@ impl Sweep {
         // A pass that is under way may have left the key of this entry behind.
         if let Some(old) = Self::of(&planned.message).filter(|it| !it.from.is_empty()) {
             (sweep.earliest, sweep.from) = (old.earliest, old.from);
+            sweep.owed = OWED_MAX.min(old.owed.saturating_add(READS_PER_PUT));
             if !ActorMutation::SweepMissesPuts.is_planted() {
                 sweep.earliest = sweep.earliest.min(expires);
             }
@@ -95,12 +115,15 @@ impl Sweep {
 
     /// Returns the write for one page of the rest. `next` is the first key of the following page.
     pub(crate) fn advance(
-        mut self,
+        &mut self,
         page: Vec<(Bytes, Bytes)>,
         next: Option<Bytes>,
         passed: u64,
     ) -> Vec<Change> {
         let mut changes = Vec::new();
+        self.owed = next
+            .as_ref()
+            .map_or(0, |_| self.owed.saturating_sub(page.len() as u64 + 1));
         for (key, value) in page {
             match expiry_of(&value) {
                 Some(expires) if expires <= passed => {
@@ -122,6 +145,11 @@ impl Sweep {
         changes
     }
 
+    /// Returns whether the next page belongs to the same turn.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.owed > 0
+    }
+
     fn remind_at(&self, due: u64) -> Change {
         Change::Remind(self.name(), self.message(), DueTime::At(due))
     }
@@ -136,6 +164,7 @@ impl Sweep {
             self.pause,
             self.earliest,
             self.from.clone(),
+            self.owed,
         );
         SavedMessage {
             method: METHOD.to_owned(),

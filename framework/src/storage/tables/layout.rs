@@ -38,14 +38,8 @@ pub(crate) struct EncodedEntry {
     pub(crate) key: Bytes,
     pub(crate) value: Bytes,
     pub(crate) schema: (Bytes, Bytes),
-    pub(crate) expiry: Option<EntryExpiry>,
-}
-
-/// The time at which an entry expires, and the time for which it is kept, in milliseconds.
-#[derive(Clone, Copy)]
-pub(crate) struct EntryExpiry {
-    pub(crate) at: u64,
-    pub(crate) kept: u64,
+    /// The milliseconds for which the entry is kept. Its save gives the value its time.
+    pub(crate) kept: Option<u64>,
 }
 
 impl StoredTable<'_> {
@@ -69,7 +63,7 @@ impl StoredTable<'_> {
         self,
         key: &(impl Encode + ?Sized),
         value: &V,
-        expiry: Option<EntryExpiry>,
+        kept: Option<u64>,
     ) -> Result<EncodedEntry, SaveError> {
         let (key, own, name) = (self.key(key), V::STORED_SCHEMA.own(), self.0);
         if self.own_part(&key).len() > KEY_BYTES_MAX {
@@ -85,14 +79,11 @@ impl StoredTable<'_> {
         if archive.len() > VALUE_BYTES_MAX {
             return Err(SaveError::TooLarge(VALUE_BYTES_MAX as u64));
         }
-        let (head, block) = (
-            value_head(own),
-            expiry_block(expiry.map(|it| it.at), &archive),
-        );
+        let (head, block) = (value_head(own), expiry_block(kept.is_some(), &archive));
         Ok(EncodedEntry {
             key,
             value: [head.as_flattened(), &block, &archive].concat().into(),
-            expiry,
+            kept,
             schema: (
                 self.join(SCHEMA, &head[1]).into(),
                 own.text.as_bytes().into(),

@@ -10,7 +10,7 @@ mod expiry;
 mod key;
 mod layout;
 
-pub(crate) use self::expiry::{Sweep, expiry_of};
+pub(crate) use self::expiry::{Sweep, expiry_of, with_expiry};
 pub use self::key::TableKey;
 pub(crate) use self::key::sealed;
-pub(crate) use self::layout::{EncodedEntry, EntryExpiry, StoredTable, value_head};
+pub(crate) use self::layout::{EncodedEntry, StoredTable, value_head};

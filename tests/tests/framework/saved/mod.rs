@@ -3,13 +3,14 @@
 //! - `state`, `field`, `refs`, `pipelined`: saves and loads.
 //! - `warnings`: the log about methods that may lose or double their work.
 //! - `once`: calls with an idempotency key.
-//! - `effects`, `effect_feeds`: work outside of the program, also in order and in batches.
+//! - `effects`, `effect_feeds`, `effect_limits`: work outside of the program, also in batches.
 //! - `tables`: tables, and the idempotency keys that lie beside them.
 //! - `reminders`, `reminder_attempts`, `reminder_periods`, `reminder_retries`: reminders.
 //!
 //! The suite that all stores pass is `stores`, among the tests of the regions.
 
 mod effect_feeds;
+mod effect_limits;
 mod effects;
 mod field;
 pub mod once;

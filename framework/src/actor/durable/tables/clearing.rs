@@ -52,16 +52,24 @@ async fn remove_all(cx: &mut AnyContext<'_>, mut rest: Option<RowRange>) -> Resu
     Ok(())
 }
 
-/// Does the work of a sweep's reminder (T12). Each page takes one turn, so calls come in between.
+/// Does one turn of the work of a sweep's reminder (T12). Calls come in between the turns.
 pub(in crate::actor::durable) async fn sweep(
     cx: &mut AnyContext<'_>,
-    sweep: Sweep,
+    mut sweep: Sweep,
 ) -> Result<(), SaveError> {
-    let (page, rest) = next_page(cx, sweep.rest()).await?;
     let clock = cx.durable().ok_or_else(no_store)?.record().store().clock();
-    let passed = ClockReading::at_once(&*clock).passed;
-    cx.write_repeatable(sweep.advance(page, rest.map(|it| it.from), passed))
-        .await
+    loop {
+        let (page, rest) = next_page(cx, sweep.rest()).await?;
+        let passed = ClockReading::of(&*clock).await.passed;
+        let changes = sweep.advance(page, rest.map(|it| it.from), passed);
+        if !sweep.is_behind() {
+            return cx.write_repeatable(changes).await;
+        }
+        // A position without removals can wait for a later write.
+        if changes.len() > 1 {
+            cx.write_repeatable(changes).await?;
+        }
+    }
 }
 
 async fn next_page(

@@ -90,13 +90,9 @@ impl<A: Actor> Context<A> {
             let Some(reader) = reader? else {
                 return Ok(None);
             };
-            match reader
-                .entries
-                .get((reader.space, key.clone()))
-                .await
-                .map_err(|it| reader.failed(it))?
-            {
-                Some(value) if has_expired(reader.store, &value) => Ok(None),
+            let value = reader.entries.get((reader.space, key.clone())).await;
+            match value.map_err(|it| reader.failed(it))? {
+                Some(value) if has_expired(reader.store, &value).await => Ok(None),
                 Some(value) => reader.value(&key, &value).await.map(Some),
                 None => reader.check_key_type().await.map(|()| None),
             }
@@ -194,9 +190,7 @@ impl<K: TableKey, V: Storable> TableCursor<'_, K, V> {
                 .page(reader.space, range)
                 .await
                 .map_err(|it| reader.failed(it))?;
-            self.page = page.into();
-            self.page
-                .retain(|(_, value)| !has_expired(reader.store, value));
+            self.page = without_expired(reader.store, page).await.into();
             self.rest = rest.map(|it| RowRange {
                 limit: PAGE_ROWS_MAX.min(2 * it.limit),
                 ..it
@@ -296,8 +290,23 @@ impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
     }
 }
 
-fn has_expired(store: &dyn StateStore, value: &[u8]) -> bool {
-    expiry_of(value).is_some_and(|it| it <= ClockReading::at_once(&*store.clock()).passed)
+/// Waits for the time, which a node that has just started may not know yet.
+async fn has_expired(store: &dyn StateStore, value: &[u8]) -> bool {
+    match expiry_of(value) {
+        Some(expires) => expires <= ClockReading::of(&*store.clock()).await.passed,
+        None => false,
+    }
+}
+
+async fn without_expired(
+    store: &dyn StateStore,
+    mut page: Vec<(Bytes, Bytes)>,
+) -> Vec<(Bytes, Bytes)> {
+    if page.iter().any(|(_, value)| expiry_of(value).is_some()) {
+        let passed = ClockReading::of(&*store.clock()).await.passed;
+        page.retain(|(_, value)| expiry_of(value).is_none_or(|it| it > passed));
+    }
+    page
 }
 
 fn decode_key<K: TableKey>(mut input: &[u8]) -> Option<K> {

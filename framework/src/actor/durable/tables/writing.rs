@@ -8,7 +8,7 @@ use crate::actor::context::Context;
 use crate::actor::durable::Saving;
 use crate::message::Storable;
 use crate::storage::sealed::Encode;
-use crate::storage::{EntryChange, EntryExpiry, TableKey, millis, millis_of};
+use crate::storage::{EntryChange, TableKey, millis};
 
 impl<A: Actor> Context<A> {
     /// Saves an entry of a [`Table`], in place of one with the same key. The state stays as it is;
@@ -48,16 +48,8 @@ impl<A: Actor> Saving<'_, A> {
         V: Storable,
     {
         table.note_use(self.cx.system(), A::NAME);
-        let expiry = table.kept.map(millis).map(|kept| EntryExpiry {
-            at: millis_of(self.cx.now()).saturating_add(kept),
-            kept,
-        });
-        self.with_entry(
-            table
-                .stored()
-                .encode(key, value, expiry)
-                .map(EntryChange::Put),
-        )
+        let entry = table.stored().encode(key, value, table.kept.map(millis));
+        self.with_entry(entry.map(EntryChange::Put))
     }
 
     /// Removes an entry in this write, as [`Context::remove`] does.

@@ -155,6 +155,29 @@ async fn all_expired_entries_are_removed_despite_a_failed_write_and_a_put_meanwh
 }
 
 /// Returns the reply of a removal whose second write fails, and the keys that are left.
+#[tokio::test(start_paused = true)]
+async fn a_pass_keeps_up_with_callers_that_put_more_than_a_page_in_each_call() {
+    let (system, store) = (System::new("grid"), SlowStore::default());
+    let meter = start(&system, store.clone()).await;
+    meter.put(0, 600).await.unwrap().unwrap();
+    sleep(8 * HOUR - Duration::from_secs(2)).await;
+    // The mailbox is never empty, and the pass must end although the table grows at its end.
+    let puts = (1..=8).map(|it| {
+        meter
+            .put(600 * it, 600 * it + 600)
+            .timeout(HOUR)
+            .into_future()
+    });
+    let mut puts = futures_util::future::join_all(puts).await.into_iter();
+    assert!(puts.all(|it| it == Ok(Ok(()))));
+    let record = store.load().await.unwrap().unwrap();
+    let pause = record
+        .next_reminder()
+        .unwrap()
+        .duration_since(store.clock().now_at_once());
+    assert!(pause.is_ok_and(|it| it > HOUR), "the pass has not ended");
+}
+
 async fn interrupted_removal() -> (Result<Result<u32, SaveError>, CallError>, Vec<u32>) {
     let (system, store) = (System::new("grid"), SlowStore::default());
     let meter = start(&system, store.clone()).await;
