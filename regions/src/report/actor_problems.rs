@@ -16,6 +16,8 @@ pub(crate) const LATE_AFTER: Duration = Duration::from_mins(1);
 pub(crate) const FAILURES_MIN: u32 = 5;
 /// How long a failure counts whose end no later event may show, because its key is not used again.
 const FAILURE_LASTS: Duration = Duration::from_mins(1);
+/// The words for a reminder that has the answer of an effect.
+pub(super) const ANSWER: &str = "the answer of an effect";
 /// The most keys that a table remembers for one kind of problem.
 const KEYS_MAX: usize = 64;
 
@@ -244,8 +246,12 @@ fn problem_of(reminder: &ReminderFacts) -> Option<ActorProblem> {
     }
 }
 
-fn phrase(ReminderFacts { name, method, .. }: &ReminderFacts) -> String {
-    format!("the reminder {name:?} for the method `{method}`")
+fn phrase(reminder @ ReminderFacts { name, method, .. }: &ReminderFacts) -> String {
+    if reminder.is_answer() {
+        format!("{ANSWER} for the method `{method}`")
+    } else {
+        format!("the reminder {name:?} for the method `{method}`")
+    }
 }
 
 impl Finding {

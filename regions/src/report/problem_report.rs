@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::actor_problems::{ActorProblem, FAILURES_MIN, Finding};
+use super::actor_problems::{ANSWER, ActorProblem, FAILURES_MIN, Finding};
 use super::metrics;
 
 /// The most characters of a key, and of an error's text, in a sentence. With more, the sentence
@@ -68,10 +68,9 @@ impl Subject {
 fn sentence(subject: &Subject, finding: &Finding) -> String {
     let (name, key) = (subject.name(), shortened(&finding.key, KEY_CHARS_MAX));
     let detail = printable(&shortened(&finding.detail, DETAIL_CHARS_MAX));
-    let commands = |text| match subject {
-        Subject::Keys(_) => text,
-        Subject::Singleton(_) | Subject::Methods(_) => "",
-    };
+    // To cancel the reminder that has the answer of an effect would lose that answer.
+    let has_commands = matches!(subject, Subject::Keys(_)) && !detail.starts_with(ANSWER);
+    let commands = |text| if has_commands { text } else { "" };
     let others = if finding.count > 1 { " and others" } else { "" };
     let actor = match subject {
         Subject::Keys(_) => format!("the key {key:?}{others} of {name}"),
