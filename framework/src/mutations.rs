@@ -65,6 +65,8 @@ pub enum ActorMutation {
     NumbersByClock,
     /// An answer comes to the state that a key has after `forget` (F7).
     AnswersForgotten,
+    /// A failed batch of effects is tried again as a whole (F8).
+    RepeatsWholeBatch,
     /// A pass over a table ends without regard to the entries that were put behind it (T12).
     SweepMissesPuts,
     /// Each write of the removal of a range counts as the effect of its message (T13).

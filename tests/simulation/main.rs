@@ -13,6 +13,7 @@
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `overload`: more calls than a node can answer.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
+//! - `one_node`: the helpers of directed scenarios.
 //! - `thin_replicas`: nodes without records.
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
@@ -34,6 +35,7 @@ mod journal;
 mod live;
 mod moves;
 mod observer;
+mod one_node;
 mod overload;
 mod planted;
 mod settling;

@@ -1,14 +1,22 @@
 //! The actor that pays for its purchases, and reports each to a feed. Its methods may misbehave.
 
 use std::collections::BTreeMap;
+use std::time::SystemTime;
 
-use quorate::GaveUp;
 use quorate::testing::random_below;
+use quorate::{GaveUp, ReadError, Table};
 use quorate_regions::prelude::*;
 
-use super::outside::{MISBEHAVES, purchase_of};
+use super::outside::{FAILS_ANSWERS, MISBEHAVES, purchase_of};
 use super::{FEED, PAY};
 use crate::observer::violate;
+
+const KEPT: Duration = Duration::from_secs(20);
+/// The most by which two nodes, or the beginning and the end of a save, differ about the time.
+const MARGIN: Duration = Duration::from_secs(10);
+
+/// The purchases of the last moments.
+static RECENT: Table<u32, ()> = Table::new("recent").keep_for(KEPT);
 
 #[message]
 #[derive(Clone, Copy, Debug)]
@@ -22,6 +30,7 @@ pub(super) struct Purchase {
 pub(super) struct Books {
     /// The purchases since the last `forget`, in their order.
     pub(super) bought: Vec<u32>,
+    bought_at: BTreeMap<u32, SystemTime>,
     pub(super) answers: BTreeMap<u32, Result<u32, GaveUp>>,
 }
 
@@ -40,7 +49,9 @@ impl Customer {
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
         self.books.bought.push(it.id);
+        self.books.bought_at.insert(it.id, cx.now());
         let saving = cx.save_with_reply(&self.books).run(FEED.with(it));
+        let saving = saving.put(RECENT, &it.id, &());
         saving.run(PAY.with(it).then(Self::paid)).await
     }
 
@@ -51,7 +62,9 @@ impl Customer {
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
         self.books.bought.push(it.id);
+        self.books.bought_at.insert(it.id, cx.now());
         let saving = cx.save(&self.books).run(FEED.with(it));
+        let saving = saving.put(RECENT, &it.id, &());
         saving.run(PAY.with(it).then(Self::paid_pipelined)).await
     }
 
@@ -91,6 +104,20 @@ impl Customer {
         misbehave(cx)
     }
 
+    /// Checks that no purchase has expired early or late.
+    pub(super) async fn check_recent(&self, cx: &mut Context<Self>) -> Result<(), ReadError> {
+        let before = cx.now();
+        let recent = cx.range(RECENT, ..).collect().await?;
+        for (id, time) in &self.books.bought_at {
+            if recent.contains(&(*id, ())) && *time + KEPT + MARGIN < before {
+                violate(format!("the purchase {id} is read after its time"));
+            } else if !recent.contains(&(*id, ())) && *time + KEPT > cx.now() + MARGIN {
+                violate(format!("the purchase {id} has expired early"));
+            }
+        }
+        Ok(())
+    }
+
     pub(super) async fn clear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         self.books = Books::default();
         cx.forget().await
@@ -108,6 +135,7 @@ impl Customer {
 fn misbehave(cx: &mut Context<Customer>) -> Result<(), SaveError> {
     let failed = Err(SaveError::Failed("on purpose".to_owned()));
     match random_below(30) {
+        _ if FAILS_ANSWERS.get() => failed,
         0 | 1 if MISBEHAVES.get() => failed,
         2 if MISBEHAVES.get() => {
             cx.fail("on purpose");
@@ -115,4 +143,10 @@ fn misbehave(cx: &mut Context<Customer>) -> Result<(), SaveError> {
         }
         _ => Ok(()),
     }
+}
+
+/// Returns whether the output of `quorate state` has a recent purchase, or the reminder for one.
+pub(super) fn has_recent(state: &str) -> bool {
+    let entries = state.split_once("table \"recent\":").map_or("", |it| it.1);
+    state.contains("quorate.expiry") || !entries.trim().is_empty()
 }

@@ -3,16 +3,16 @@
 use quorate::host::ActorMutation;
 use quorate::testing::{Simulation, SimulationError};
 use quorate::{Effect, GaveUp};
-use quorate_regions::cli::Exit;
 use quorate_regions::prelude::*;
-use quorate_regions::testing::{TestCluster, TestNode};
+use quorate_regions::testing::{DiskFailure, TestCluster, TestNode};
 use tokio::time::{Instant, sleep};
 
-use super::customer::{Customer, Purchase};
-use super::outside::{self, IS_AWAY, OUTSIDE};
+use super::customer::{Customer, Purchase, has_recent};
+use super::outside::{self, FAILS_ANSWERS, IS_AWAY, OUTSIDE};
 use super::{CUSTOMERS, PAY, with_keys};
+use crate::one_node::{command, one_node, problems};
 use crate::planted::is_found;
-use crate::sweeps::{REGIONS, run_command};
+use crate::sweeps::REGIONS;
 use crate::{Outcome, observer};
 
 const MS: Duration = Duration::from_millis(1);
@@ -20,18 +20,10 @@ const SECOND: Duration = Duration::from_secs(1);
 
 fn run(scenario: impl AsyncFn() -> Outcome + Sync) {
     Simulation::new().replays(0).run(async || {
+        observer::watch_panics();
         scenario().await?;
         Ok(observer::check()?)
     });
-}
-
-async fn one_node(
-    program: fn(ClusterBuilder) -> ClusterBuilder,
-) -> Result<TestCluster, SimulationError> {
-    observer::watch_panics();
-    let cluster = TestCluster::start(&[("east", 1)], program).await?;
-    cluster.settle().await?;
-    Ok(cluster)
 }
 
 fn ann(node: &TestNode) -> ActorRef<Customer> {
@@ -50,16 +42,6 @@ fn attempts() -> Vec<Instant> {
     OUTSIDE.with_borrow(|it| it.attempts.clone())
 }
 
-async fn command(node: &TestNode, words: &str) -> String {
-    let (exit, output) = run_command(node, words).await;
-    assert_eq!(exit, Exit::Well, "{words}: {output}");
-    output
-}
-
-async fn problems(node: &TestNode) -> Vec<String> {
-    node.cluster().status().await.expect("it runs").problems()
-}
-
 #[test]
 fn an_effect_begins_one_round_trip_after_its_save() {
     run(async || {
@@ -74,12 +56,23 @@ fn an_effect_begins_one_round_trip_after_its_save() {
         cluster.settle().await?;
         let node = cluster.node(a, 0);
         answers(node).await?;
-        let saved_at = Instant::now();
-        buy(node, 1).await?;
-        sleep(SECOND).await;
-        let delay = attempts()[0] - saved_at;
-        assert!((60 * MS..=72 * MS).contains(&delay), "{delay:?}");
-        assert_eq!(answers(node).await?, [Ok(1)]);
+        // The disks of the world take a random time for each write.
+        let mut delays = Vec::new();
+        for id in 0..9 {
+            let saved_at = Instant::now();
+            buy(node, id).await?;
+            let confirmed_at = Instant::now();
+            sleep(SECOND).await;
+            let began = attempts()[id as usize];
+            assert!(
+                began <= confirmed_at + MS,
+                "it has waited for more than its save"
+            );
+            delays.push(began - saved_at);
+        }
+        delays.sort_unstable();
+        println!("the effects began after {delays:?}");
+        assert!(delays[0] >= 60 * MS && delays[4] <= 72 * MS, "{delays:?}");
         Ok(())
     });
 }
@@ -238,6 +231,101 @@ fn an_effect_in_a_backup_runs_with_its_key_once_it_is_restored() {
         sleep(60 * SECOND).await;
         // The provider has seen the key before the backup, and objects to a second one.
         assert_eq!(answers(node).await?, [Ok(1)]);
+        Ok(())
+    });
+}
+
+#[test]
+fn an_answer_that_its_method_refuses_is_named_and_outlasts_a_restore_that_drops_reminders() {
+    run(async || {
+        let cluster = one_node(with_keys).await?;
+        let node = cluster.node("east", 0);
+        let file = node.config_file().with_file_name("backup.jsonl");
+        FAILS_ANSWERS.set(true);
+        buy(node, 1).await?;
+        sleep(200 * SECOND).await;
+        let problem = problems(node).await.concat();
+        assert!(
+            problem.contains("the answer of an effect for the method `paid`"),
+            "{problem}"
+        );
+        assert!(!problem.contains("cancel-reminder"), "{problem}");
+
+        command(node, &format!("backup {}", file.display())).await;
+        node.keyed(CUSTOMERS).forget("ann").await?;
+        cluster.pass(3_600 * SECOND).await;
+        FAILS_ANSWERS.set(false);
+        let restore = format!(
+            "restore {0} --all --replace --prune --undo {0}.undo",
+            file.display()
+        );
+        command(node, &(restore + " --overdue drop")).await;
+        sleep(60 * SECOND).await;
+        assert_eq!(answers(node).await?, [Ok(1)]);
+        Ok(())
+    });
+}
+
+#[test]
+fn an_effect_may_call_its_own_actor_while_that_moves() {
+    run(async || {
+        let cluster = TestCluster::start(&[("east", 3)], with_keys).await?;
+        cluster.settle().await?;
+        for index in 0..3 {
+            let ask_back = |node: &TestNode| {
+                let customer = ann(node);
+                (node.cluster().system()).effect(PAY, async move |attempt, purchase| {
+                    sleep(200 * MS).await;
+                    customer.books().await?;
+                    outside::pay(attempt, purchase).await
+                });
+            };
+            cluster.nodes().for_each(ask_back);
+            let (node, other) = (
+                cluster.node("east", index),
+                cluster.node("east", (index + 1) % 3),
+            );
+            let purchases = async {
+                for id in 0..20 {
+                    buy(other, 20 * index as u32 + id).await?;
+                    sleep(50 * MS).await;
+                }
+                Outcome::Ok(())
+            };
+            let leave = async {
+                sleep(300 * MS).await;
+                let began = Instant::now();
+                node.leave().await?;
+                assert!(began.elapsed() < 5 * SECOND, "{:?}", began.elapsed());
+                Ok(())
+            };
+            tokio::try_join!(purchases, leave)?;
+            node.restart().await?;
+            cluster.settle().await?;
+        }
+        sleep(20 * SECOND).await;
+        let expected: Vec<_> = (0..60).map(Ok).collect();
+        assert_eq!(answers(cluster.node("east", 0)).await?, expected);
+        Ok(())
+    });
+}
+
+#[test]
+fn expired_entries_leave_a_full_store() {
+    run(async || {
+        let cluster = one_node(with_keys).await?;
+        let node = cluster.node("east", 0);
+        buy(node, 1).await?;
+        sleep(10 * SECOND).await;
+        node.fail_disk(DiskFailure::NearlyFull);
+        sleep(5 * SECOND).await;
+        let refused = ann(node).buy(Purchase { id: 2, customer: 0 }).await;
+        assert_eq!(refused, Ok(Err(SaveError::Full)));
+        let state = command(node, "state customers ann").await;
+        assert!(has_recent(&state), "{state}");
+        sleep(120 * SECOND).await;
+        let state = command(node, "state customers ann").await;
+        assert!(!has_recent(&state), "{state}");
         Ok(())
     });
 }

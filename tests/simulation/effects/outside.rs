@@ -14,6 +14,8 @@ use crate::sweeps::pause;
 thread_local! {
     /// Whether the provider, the consumer and the methods for answers fail at random.
     pub(super) static MISBEHAVES: Cell<bool> = const { Cell::new(false) };
+    /// Whether the methods for answers always fail.
+    pub(super) static FAILS_ANSWERS: Cell<bool> = const { Cell::new(false) };
     /// Whether the provider refuses all connections.
     pub(super) static IS_AWAY: Cell<bool> = const { Cell::new(false) };
     pub(super) static OUTSIDE: RefCell<Outside> = RefCell::default();

@@ -1,19 +1,21 @@
 //! Under all faults, each purchase is charged once and gets one answer, and the feed misses none.
+//! Its entry in a table expires on time.
 
 use std::cell::{Cell, RefCell};
 
 use futures_util::future::{join_all, try_join_all};
 use quorate::host::ActorMutation;
 use quorate::testing::{Simulation, SimulationError, note, random_below};
+use quorate_regions::cli::Exit;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 use tokio::time::sleep;
 
-use super::customer::{Books, Customer, Purchase};
+use super::customer::{Books, Customer, Purchase, has_recent};
 use super::outside::{MISBEHAVES, OUTSIDE, Outside};
 use super::{CUSTOMERS, with_effects, with_keys};
 use crate::planted::is_found;
-use crate::sweeps::{REGIONS, pause, set_distances, some_faults};
+use crate::sweeps::{REGIONS, pause, run_command, set_distances, some_faults};
 use crate::{Outcome, observer, one_of};
 
 /// The customer 0 is a singleton. The others are all keys, or all children.
@@ -114,7 +116,8 @@ async fn purchases() -> Outcome {
             break;
         }
     }
-    Ok(open?)
+    open?;
+    market.check_removals().await
 }
 
 /// Only these customers are ever forgotten, so the books of all others are complete.
@@ -159,10 +162,11 @@ impl Market {
     async fn step(&self) {
         let number = random_below(COUNT.into()) as u32;
         let customer = self.customer(number).await;
-        match random_below(8) {
+        match random_below(9) {
             0 | 1 if is_forgetful(number) => drop(customer.clear().await),
             2 if number > 0 && !self.has_children => drop(customer.leave().await),
             3 => drop(join_all((0..5).map(|_| self.buy(number))).await),
+            4 => drop(customer.check_recent().await),
             _ => self.buy(number).await,
         }
     }
@@ -183,6 +187,22 @@ impl Market {
             customer.buy_pipelined(purchase).once(id.to_string()).await
         };
         (self.confirmed.borrow_mut()).extend((bought == Ok(Ok(()))).then_some(purchase));
+    }
+
+    /// Waits until no customer has an entry any more, or a reminder to remove one.
+    async fn check_removals(&self) -> Outcome {
+        let node = self.cluster.any_node().await;
+        self.cluster.pass(Duration::from_mins(5)).await;
+        for number in 1..COUNT {
+            let words = format!("state customers {number}");
+            let is_done = async || {
+                let (exit, state) = run_command(node, &words).await;
+                (exit == Exit::Well || is_forgetful(number)) && !has_recent(&state)
+            };
+            let removed = self.cluster.until(is_done).await;
+            removed.map_err(|_| format!("the customer {number} keeps expired entries"))?;
+        }
+        Ok(observer::check()?)
     }
 
     /// Compares the books with the outside systems. An error may pass.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::unsent::UnsentMessage;
 use crate::header::ref_name::RefName;
+use crate::mutations::ActorMutation;
 
 /// The messages in the first batch of a lane, and the bounds of later ones.
 const FIRST_BATCH: usize = 8;
@@ -142,6 +143,8 @@ impl Lane {
         let is_quick = batch.has_effects() || now.saturating_sub(batch.began) <= BATCH_TIME;
         let size = if fault.is_none() && is_quick {
             FIRST_BATCH.max(2 * confirmed)
+        } else if ActorMutation::RepeatsWholeBatch.is_planted() {
+            batch.messages.len()
         } else {
             confirmed / 2
         };

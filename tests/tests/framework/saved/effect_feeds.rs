@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate::host::{ActorMutation, plant};
 use quorate::prelude::*;
 use quorate::testing::Log;
 use quorate::{Effect, EffectAttempt, EffectError, MemoryStore};
@@ -91,19 +92,19 @@ async fn a_bad_item_holds_up_only_the_later_items_of_its_actor() {
 
 #[tokio::test(start_paused = true)]
 async fn a_permanent_error_of_a_batch_gives_up_only_its_bad_item() {
-    let batches = feed(|it| {
+    let refusal = |it: &[Reading]| {
         if it.contains(&(1, 30)) {
             Err(EffectError::permanent("the item is not valid"))
         } else {
             Ok(())
         }
-    });
-    let batches = batches.await;
+    };
+    let (batches, others) = (feed(refusal).await, (1..30).chain(31..=100));
     assert_eq!(batches.concat().len(), 399);
-    assert_eq!(
-        readings_of(1, &batches),
-        (1..30).chain(31..=100).collect::<Vec<_>>()
-    );
+    assert_eq!(readings_of(1, &batches), others.collect::<Vec<_>>());
+
+    let _fault = plant(Some(ActorMutation::RepeatsWholeBatch));
+    assert!(readings_of(1, &feed(refusal).await).len() < 30);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,6 +1,7 @@
 //! Records in PostgreSQL. `.ci/postgres` runs the ignored tests, each with a server of its own.
 
 mod certificates;
+mod effects;
 mod failing_methods;
 mod failures;
 mod indexes;
