@@ -2,10 +2,10 @@
 
 use futures_util::future::join_all;
 use quorate::host::ActorMutation;
-use quorate_regions::IndexError;
-use quorate_regions::cli::Exit;
+use quorate::{CallError, SaveError};
 use quorate_regions::mutations::Mutation;
-use quorate_regions::testing::TestNode;
+use quorate_regions::testing::{DiskFailure, TestNode};
+use quorate_regions::{ClusterBuilder, Index, IndexError};
 use tokio::time::sleep;
 
 use super::{
@@ -13,14 +13,10 @@ use super::{
     run, tag, tag_many, tagged, with_indexes, without_indexes,
 };
 use crate::Outcome;
+use crate::one_node::{command, problems};
 use crate::planted::is_found;
-use crate::sweeps::run_command;
 
 const DIFFERS: &str = "differs from the states";
-
-async fn problems(node: &TestNode) -> Vec<String> {
-    node.cluster().status().await.expect("it runs").problems()
-}
 
 async fn compare_at_rest(node: &TestNode, keys: &[&str]) -> Outcome {
     sleep(10 * SECOND).await;
@@ -105,6 +101,54 @@ fn a_failing_function_fails_no_save_and_is_named_until_the_state_is_mended() {
     });
 }
 
+#[test]
+fn a_state_with_too_many_bytes_in_all_its_indexes_is_named() {
+    const NAMES: [&str; 7] = ["a", "b", "c", "d", "e", "f", "g"];
+    run(async || {
+        let cluster = one_node(|node| {
+            let row = |it: &u8| (format!("{it} {}", "ж".repeat(55)), ());
+            let rows = move |it: &Details| it.tags.iter().map(row).collect::<Vec<_>>();
+            let add = |node: ClusterBuilder, name| node.index(PHOTOS, Index::new(name), rows);
+            NAMES.into_iter().fold(without_indexes(node), add)
+        });
+        let cluster = cluster.await?;
+        let node = cluster.node("east", 0);
+        tag(node, "wordy", &(0..=255).collect::<Vec<_>>()).await?;
+        sleep(10 * SECOND).await;
+        let read = |name| node.keyed(PHOTOS).index(Index::<String>::new(name));
+        assert_eq!(read("a").await?.len(), 256);
+        assert_eq!(read("g").await, Err(IndexError::Incomplete));
+        let problem = problems(node).await.concat();
+        assert!(
+            problem.contains("\"wordy\"") && problem.contains("384 KiB"),
+            "{problem}"
+        );
+        Ok(())
+    });
+}
+
+#[test]
+fn a_full_store_lets_a_key_with_rows_be_forgotten() {
+    run(async || {
+        let cluster = one_node(with_indexes).await?;
+        let node = cluster.node("east", 0);
+        tag(node, "a", &[1]).await?;
+        sleep(10 * SECOND).await;
+        node.fail_disk(DiskFailure::NearlyFull);
+        sleep(5 * SECOND).await;
+        let photos = node.keyed(PHOTOS);
+        assert_eq!(
+            photos.get("b").tag(1, vec![1]).await,
+            Err(CallError::NotSaved(SaveError::Full))
+        );
+        photos.forget("a").await?;
+        node.mend_disk();
+        sleep(40 * SECOND).await;
+        assert_eq!(tagged(node).await?, []);
+        Ok(())
+    });
+}
+
 /// Each way to delete a state, with and without a running actor.
 async fn deletions() -> Outcome {
     let cluster = one_node(with_indexes).await?;
@@ -148,23 +192,22 @@ async fn restore() -> Outcome {
     let cluster = one_node(with_indexes).await?;
     let node = cluster.node("east", 0);
     let file = node.config_file().with_file_name("backup.jsonl");
-    let command = async |words: String| {
-        let (exit, output) = run_command(node, &words).await;
-        assert_eq!(exit, Exit::Well, "{output}");
-    };
     for key in ["changed", "deleted"] {
         tag(node, key, &[1]).await?;
     }
     sleep(10 * SECOND).await;
-    command(format!("backup {}", file.display())).await;
+    command(node, &format!("backup {}", file.display())).await;
     tag(node, "changed", &[2]).await?;
     tag(node, "new", &[3]).await?;
     node.keyed(PHOTOS).forget("deleted").await?;
     sleep(10 * SECOND).await;
-    command(format!(
-        "restore {0} --all --replace --prune --undo {0}.undo",
-        file.display()
-    ))
+    command(
+        node,
+        &format!(
+            "restore {0} --all --replace --prune --undo {0}.undo",
+            file.display()
+        ),
+    )
     .await;
     compare_at_rest(node, &["changed", "deleted", "new"]).await?;
     assert_eq!(
@@ -212,7 +255,7 @@ fn finds_trust_in_the_fill_of_an_earlier_holder() {
 /// The photos change 15 ms apart, so the crash finds one at each step of an update. Every second
 /// one changes again while its first change is under way.
 async fn crash() -> Outcome {
-    let cluster = far_regions().await?;
+    let cluster = far_regions(with_indexes).await?;
     let node = cluster.node("east", 0);
     let keys: Vec<_> = (0..48).map(|it| format!("{it:03}")).collect();
     join_all(keys.iter().map(|key| tag(node, key, &[1]))).await;
@@ -262,4 +305,32 @@ fn finds_a_row_that_no_list_has() {
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_list_that_is_ahead_of_its_rows() {
     is_found(Mutation::ListsValuesEarly, crash, DIFFERS);
+}
+
+/// The photos change while the pass of a fill reads them.
+async fn fill_under_load() -> Outcome {
+    let cluster = far_regions(without_indexes).await?;
+    let node = cluster.node("east", 0);
+    let keys: Vec<_> = (0..16).map(|it| format!("{it:03}")).collect();
+    tag_many(node, keys.len()).await?;
+    node.restart_with(with_indexes).await?;
+    let edits = keys.iter().map(async |key| {
+        for number in 10..60 {
+            drop(tag(node, key, &[number]).await);
+        }
+    });
+    join_all(edits).await;
+    sleep(30 * SECOND).await;
+    compare(node, &keys).await
+}
+
+#[test]
+fn a_fill_does_not_overwrite_the_rows_of_a_newer_save() {
+    run(fill_under_load);
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_two_updates_of_a_key_at_once() {
+    is_found(Mutation::UpdatesWithoutLock, fill_under_load, DIFFERS);
 }

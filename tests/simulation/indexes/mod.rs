@@ -16,6 +16,7 @@ use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::{Index, IndexError};
 
+use crate::one_node::one_node;
 use crate::{Outcome, observer};
 
 const MS: Duration = Duration::from_millis(1);
@@ -104,23 +105,17 @@ fn run(scenario: impl AsyncFn() -> Outcome + Sync) {
     Simulation::new().replays(0).run(scenario);
 }
 
-async fn one_node(
+/// Starts three regions with round trips of 60, 90 and 150 ms. The photos run in the first.
+async fn far_regions(
     program: fn(ClusterBuilder) -> ClusterBuilder,
 ) -> Result<TestCluster, SimulationError> {
-    let cluster = TestCluster::start(&[("east", 1)], program).await?;
-    cluster.settle().await?;
-    Ok(cluster)
-}
-
-/// Starts three regions with round trips of 60, 90 and 150 ms. The photos run in the first.
-async fn far_regions() -> Result<TestCluster, SimulationError> {
     observer::watch_panics();
     let [a, b, c] = crate::sweeps::REGIONS;
     let cluster = TestCluster::start_apart(
         &[(a, 1), (b, 1), (c, 1)],
         &[(a, b, 60 * MS), (a, c, 90 * MS), (b, c, 150 * MS)],
         |config| config.set("singletons.photos.home", vec![a]),
-        with_indexes,
+        program,
     )
     .await?;
     cluster.settle().await?;

@@ -1,5 +1,6 @@
 //! Reads by key, by range and in pages, in places, and at a distance.
 
+use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{Index, IndexError, IndexQuery};
 use tokio::time::{Instant, sleep};
@@ -8,6 +9,8 @@ use super::{
     Details, MS, PHOTOS, SECOND, TAGGED, far_regions, one_node, run, tag, tag_many, tagged,
     with_indexes,
 };
+use crate::Outcome;
+use crate::planted::is_found;
 
 async fn read(query: IndexQuery<u8, ()>) -> Vec<(u8, String)> {
     let rows = query.await.expect("it is complete").into_iter();
@@ -16,36 +19,44 @@ async fn read(query: IndexQuery<u8, ()>) -> Vec<(u8, String)> {
 
 #[test]
 fn keys_ranges_and_pages_have_the_rows_of_all_shards_in_order() {
-    run(async || {
-        let cluster = one_node(with_indexes).await?;
-        let node = cluster.node("east", 0);
-        tag_many(node, 200).await?;
-        // One shard has far more of these rows than it is asked for at first.
-        tag(node, "many", &(100..=255).collect::<Vec<_>>()).await?;
-        sleep(SECOND).await;
-        let mut all: Vec<_> = (0..200).map(|it| (it % 10, format!("{it:03}"))).collect();
-        all.sort();
-        all.extend((100..=255).map(|it| (it, "many".to_owned())));
-        let index = || node.keyed(PHOTOS).index(TAGGED);
+    run(pages);
+}
 
-        assert_eq!(read(index()).await, all);
-        assert_eq!(read(index().get(&3)).await, all[60..80]);
-        assert_eq!(read(index().get(&50)).await, []);
-        assert_eq!(read(index().range(1..3)).await, all[20..60]);
-        assert_eq!(read(index().range(9..=100)).await, all[180..201]);
-        assert_eq!(read(index().range(255..)).await, all[355..]);
-        assert_eq!(read(index().limit(0)).await, []);
-        for is_reversed in [false, true] {
-            let page = || if is_reversed { index().rev() } else { index() }.limit(50);
-            let mut rows = read(page()).await;
-            while let Some((key, actor)) = rows.last().filter(|_| rows.len() % 50 == 0) {
-                rows.extend(read(page().after(key, actor)).await);
-            }
-            assert_eq!(rows, all);
-            all.reverse();
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_shard_that_is_asked_only_once() {
+    is_found(Mutation::AsksShardsOnce, pages, "a page lacks rows");
+}
+
+async fn pages() -> Outcome {
+    let cluster = one_node(with_indexes).await?;
+    let node = cluster.node("east", 0);
+    tag_many(node, 200).await?;
+    // One shard has far more of these rows than it is asked for at first.
+    tag(node, "many", &(100..=255).collect::<Vec<_>>()).await?;
+    sleep(SECOND).await;
+    let mut all: Vec<_> = (0..200).map(|it| (it % 10, format!("{it:03}"))).collect();
+    all.sort();
+    all.extend((100..=255).map(|it| (it, "many".to_owned())));
+    let index = || node.keyed(PHOTOS).index(TAGGED);
+
+    assert_eq!(read(index()).await, all);
+    assert_eq!(read(index().get(&3)).await, all[60..80]);
+    assert_eq!(read(index().get(&50)).await, []);
+    assert_eq!(read(index().range(1..3)).await, all[20..60]);
+    assert_eq!(read(index().range(9..=100)).await, all[180..201]);
+    assert_eq!(read(index().range(255..)).await, all[355..]);
+    assert_eq!(read(index().limit(0)).await, []);
+    for is_reversed in [false, true] {
+        let page = || if is_reversed { index().rev() } else { index() }.limit(50);
+        let mut rows = read(page()).await;
+        while let Some((key, actor)) = rows.last().filter(|_| rows.len() % 50 == 0) {
+            rows.extend(read(page().after(key, actor)).await);
         }
-        Ok(())
-    });
+        assert!(rows == all, "a page lacks rows: {rows:?}");
+        all.reverse();
+    }
+    Ok(())
 }
 
 #[test]
@@ -65,7 +76,7 @@ fn the_rows_of_one_actor_with_the_same_key_all_count_and_share_a_page() {
 #[test]
 fn an_index_shows_a_save_within_half_a_second_at_a_distance() {
     run(async || {
-        let cluster = far_regions().await?;
+        let cluster = far_regions(with_indexes).await?;
         let node = cluster.node("east", 0);
         tag(node, "a", &[1]).await?;
         sleep(10 * SECOND).await;
