@@ -155,9 +155,14 @@ impl<'a> Draft<'a> {
     /// Adds the progress of the courier, and ends the life of an empty outbox (D6).
     fn take_deliveries(&mut self, serving: Option<u64>) {
         if let Some(space) = self.next.extras.spaces.outbox() {
+            // The entries of a space without rows cannot leave the record.
+            let spaces = self.next.extras.spaces.0.iter();
+            let staying = spaces.filter(|it| !it.has_rows && it.id != space);
+            let staying: usize = staying.map(|it| self.known.tail.bytes_of(it.id)).sum();
+            let room = self.bytes_max.saturating_sub(staying);
             let mut outbox = self.entries.outbox.lock();
             outbox.save_answers(|it, answer| {
-                (self.next).take_answer(it, answer, (self.now, serving), self.bytes_max)
+                (self.next).take_answer(it, answer, (self.now, serving), room)
             });
             for (key, value) in outbox.take_unsaved(self.next.number) {
                 self.set(space, key, value);

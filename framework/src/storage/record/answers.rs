@@ -18,8 +18,7 @@ pub(super) const ANSWER_NAME: &str = "quorate.answer.";
 /// The most answers in a record, and the size from which it takes no further one.
 const ANSWERS_MAX: usize = 256;
 const ANSWER_BYTES_MAX: usize = 64 << 10;
-/// Estimates of the size of a reminder without its arguments, and of the other parts of a record.
-const REMINDER_BYTES: usize = 128;
+/// The room for the name of an answer, and for the headers of a record.
 const RESERVE_BYTES: usize = 1 << 10;
 /// The sequence numbers that belong to one millisecond. All numbers fit into JSON.
 const SEQUENCES_PER_MILLI: u64 = 1_000;
@@ -77,7 +76,7 @@ impl EffectNotes {
 
 impl Contents {
     /// Adds the answer of an effect, unless its state has ended. Returns false if there is no room,
-    /// among the answers or in a record of at most `bytes_max`.
+    /// among the answers or in the `bytes_max` that a record has beside its tail.
     pub(crate) fn take_answer(
         &mut self,
         effect: &UnsentMessage,
@@ -95,10 +94,7 @@ impl Contents {
         if answers().count() >= ANSWERS_MAX || bytes >= ANSWER_BYTES_MAX {
             return false;
         }
-        let reminders = self.extras.reminders.iter();
-        let taken: usize =
-            (reminders.map(|it| it.message.arguments.bytes.len() + REMINDER_BYTES)).sum();
-        let taken = taken + self.state.as_ref().map_or(0, |it| it.bytes.len());
+        let taken = self.extras.encode().len() + self.state.as_ref().map_or(0, |it| it.bytes.len());
         if taken + answer.bytes.len() + RESERVE_BYTES > bytes_max {
             log_limited!(target: "quorate::exit", WARN, "the answer of an effect waits, because it does not fit beside the state of its actor; let the actor save less", method);
             return false;

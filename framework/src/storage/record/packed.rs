@@ -151,7 +151,7 @@ impl Extras {
             .min_by_key(|it| (it.next_attempt(), it.number))
     }
 
-    fn encode(&self) -> Vec<u8> {
+    pub(super) fn encode(&self) -> Vec<u8> {
         let reminders = self.reminders.iter().map(|it| (REMINDER_TAG, it.encode()));
         let receipts = self
             .receipts

@@ -23,7 +23,7 @@ const METHOD: &str = "quorate.expiry";
 /// The most sweeps within the time for which entries are kept, and their shortest pause.
 const SWEEPS_MAX: u64 = 4;
 const PAUSE_MIN: u64 = 60_000;
-/// The entries that a pass reads for each put meanwhile, so that it keeps up with any load, and the
+/// The entries that a pass reads for each put meanwhile, so that it keeps up with the puts, and the
 /// most that one turn reads for that reason.
 const READS_PER_PUT: u64 = 4;
 const OWED_MAX: u64 = 16_384;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use quorate::prelude::*;
-use quorate::{Effect, GaveUp, MemoryStore, Message};
+use quorate::{Effect, GaveUp, MemoryStore, Message, Table};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::sleep;
 
@@ -12,6 +12,7 @@ const MINUTE: Duration = Duration::from_mins(1);
 
 /// Takes a padding, and answers with as many bytes.
 static ECHO: Effect<Vec<u8>, Vec<u8>> = Effect::new("echo").concurrency(4);
+static NOTES: Table<u8, Vec<u8>> = Table::new("notes");
 static OPAQUE: Effect<(), HandWritten> = Effect::new("opaque");
 
 #[derive(rkyv::Archive, rkyv::Serialize, rkyv::Deserialize)]
@@ -29,7 +30,7 @@ struct Hoard(#[saved] (Vec<u8>, u32));
 impl Hoard {
     pub async fn resize(&mut self, size: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
         self.0.0.resize(size as usize, 0);
-        cx.save(&self.0).await
+        cx.save(&self.0).put(NOTES, &0, &vec![0; 3_000]).await
     }
 
     pub async fn ask(&mut self, size: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -68,10 +69,10 @@ async fn an_answer_that_does_not_fit_fails_no_save_and_comes_when_the_state_has_
     let mut store = ScriptedStore::default();
     store.bytes_max = Some(16 << 10);
     let hoard = system.spawn(Hoard::spec().store(store)).await.unwrap();
-    assert_eq!(hoard.resize(12_000).await, Ok(Ok(())));
+    assert_eq!(hoard.resize(6_000).await, Ok(Ok(())));
     assert_eq!(hoard.ask(0).await, Ok(Ok(())));
     sleep(MINUTE).await;
-    assert_eq!(hoard.resize(12_001).await, Ok(Ok(())));
+    assert_eq!(hoard.resize(6_001).await, Ok(Ok(())));
     assert_eq!(hoard.answers().await, Ok(0));
     assert_eq!(hoard.resize(1_000).await, Ok(Ok(())));
     sleep(MINUTE).await;

@@ -64,6 +64,7 @@ impl Desk {
         self.0.clone()
     }
 
+    /// Stays, because the schema check objects to a method that is gone.
     pub fn plan(&mut self) {}
 
     pub async fn double(&mut self, cx: &mut Context<Self>) {

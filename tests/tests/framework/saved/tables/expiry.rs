@@ -154,7 +154,6 @@ async fn all_expired_entries_are_removed_despite_a_failed_write_and_a_put_meanwh
     assert_eq!(rest_after_a_put_behind_a_pass().await, 100);
 }
 
-/// Returns the reply of a removal whose second write fails, and the keys that are left.
 #[tokio::test(start_paused = true)]
 async fn a_pass_keeps_up_with_callers_that_put_more_than_a_page_in_each_call() {
     let (system, store) = (System::new("grid"), SlowStore::default());
@@ -178,6 +177,7 @@ async fn a_pass_keeps_up_with_callers_that_put_more_than_a_page_in_each_call() {
     assert!(pause.is_ok_and(|it| it > HOUR), "the pass has not ended");
 }
 
+/// Returns the reply of a removal whose second write fails, and the keys that are left.
 async fn interrupted_removal() -> (Result<Result<u32, SaveError>, CallError>, Vec<u32>) {
     let (system, store) = (System::new("grid"), SlowStore::default());
     let meter = start(&system, store.clone()).await;
