@@ -253,7 +253,7 @@ fn an_answer_that_its_method_refuses_is_named_and_outlasts_a_restore_that_drops_
 
         command(node, &format!("backup {}", file.display())).await;
         node.keyed(CUSTOMERS).forget("ann").await?;
-        cluster.pass(3_600 * SECOND).await;
+        sleep(600 * SECOND).await;
         FAILS_ANSWERS.set(false);
         let restore = format!(
             "restore {0} --all --replace --prune --undo {0}.undo",

@@ -78,13 +78,18 @@ impl RowList {
     /// sentence about the index.
     pub(super) fn add(&mut self, index: IndexId, rows: Rows) -> Result<(), String> {
         let row = |(key, values): (Vec<u8>, _)| (index.prefix() + &key_start(&key), values);
-        let rows: BTreeMap<_, Vec<u8>> = rows.into_iter().map(row).collect();
-        let all = self.rows.iter().chain(&rows);
-        if all.map(|(key, it)| key.len() + it.len()).sum::<usize>() > LIST_BYTES_MAX {
+        let rows = rows.into_iter().map(row).collect();
+        if bytes_of(&self.rows) + bytes_of(&rows) > LIST_BYTES_MAX {
             return Err("and the other indexes get more than 384 KiB from one state".to_owned());
         }
         self.rows.extend(rows);
         Ok(())
+    }
+
+    /// Returns whether an update that was cut short has left the keys of two large lists. A record
+    /// may have no room for those of a third.
+    pub(super) fn is_overfull(&self) -> bool {
+        bytes_of(&self.rows) > LIST_BYTES_MAX
     }
 
     /// Adds the writes that lead from this stored list to a new one.
@@ -121,6 +126,10 @@ impl RowList {
         after.push((Self::key(actor), settled));
         Ok(())
     }
+}
+
+fn bytes_of(rows: &BTreeMap<String, Vec<u8>>) -> usize {
+    rows.iter().map(|(key, it)| key.len() + it.len()).sum()
 }
 
 /// Adds an archive to the values that one actor has under one key.

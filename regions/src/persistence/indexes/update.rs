@@ -104,17 +104,23 @@ impl ShardRecords {
         // The states are read under the locks, or an older one could overwrite the rows of a newer.
         let records = self.confirmed_records(&keys, is_pass).await?;
         let lists = host.get(keys.iter().map(|it| RowList::key(it)).collect());
-        let (mut steps, mut failing) = (Steps::default(), BTreeSet::new());
+        let (mut steps, mut failing, mut result) = (Steps::default(), BTreeSet::new(), Ok(()));
         for ((key, record), list) in keys.iter().zip(records).zip(lists.await?) {
             let new = self.rows_of_record(key, &record.unwrap_or_default(), &mut failing);
             let list: RowList = decode(list)?.unwrap_or_default();
-            list.change_to(&new, key, &mut steps)?;
+            if list.is_overfull() {
+                // The next attempt adds the new rows.
+                result = Err(SaveError::InDoubt);
+                list.change_to(&RowList::default(), key, &mut steps)?;
+            } else {
+                list.change_to(&new, key, &mut steps)?;
+            }
         }
         self.note_incomplete(failing).await?;
         for changes in steps {
             host.write(changes).await?;
         }
-        Ok(())
+        result
     }
 
     /// Returns records whose rows cannot be lost any more. A page may have an unconfirmed record,
