@@ -192,12 +192,15 @@ impl Market {
     /// Waits until no customer has an entry any more, or a reminder to remove one.
     async fn check_removals(&self) -> Outcome {
         let node = self.cluster.any_node().await;
+        let all = try_join_all((1..COUNT).map(async |it| self.customer(it).await.books().await));
+        let all = all.await?;
         self.cluster.pass(Duration::from_mins(5)).await;
-        for number in 1..COUNT {
+        for (number, books) in (1..).zip(all) {
             let words = format!("state customers {number}");
             let is_done = async || {
                 let (exit, state) = run_command(node, &words).await;
-                (exit == Exit::Well || is_forgetful(number)) && !has_recent(&state)
+                // The command fails for a customer without any saved data.
+                (exit == Exit::Well || books.bought.is_empty()) && !has_recent(&state)
             };
             let removed = self.cluster.until(is_done).await;
             removed.map_err(|_| format!("the customer {number} keeps expired entries"))?;
