@@ -159,7 +159,7 @@ async fn a_pass_keeps_up_with_callers_that_put_more_than_a_page_in_each_call() {
     let (system, store) = (System::new("grid"), SlowStore::default());
     let meter = start(&system, store.clone()).await;
     meter.put(0, 600).await.unwrap().unwrap();
-    sleep(8 * HOUR - Duration::from_secs(2)).await;
+    sleep((8 * HOUR).saturating_sub(Duration::from_secs(2))).await;
     // The mailbox is never empty, and the pass must end although the table grows at its end.
     let puts = (1..=8).map(|it| {
         meter
