@@ -18,8 +18,8 @@ const SALT: RangeInclusive<char> = ' '..='~';
 /// The length of the NUL and the salt.
 pub(crate) const CLUSTERED_END_BYTES: usize = 3;
 
-/// Adds the end to a prefix and a text. Keys keep the order of their texts, unless one text
-/// continues another with a NUL.
+/// Appends the NUL and the salt to a key that begins with a prefix. Keys keep their order, unless
+/// one key continues another with a NUL.
 pub(crate) fn clustered(mut key: String) -> String {
     let (bucket, length) = (bucket_of_prefix(&key), key.len());
     for (first, second) in SALT.flat_map(|first| SALT.map(move |second| (first, second))) {

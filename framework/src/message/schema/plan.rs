@@ -90,8 +90,8 @@ impl Conversion {
         }
     }
 
-    /// As [`between`](Self::between), for stored data. That is never narrowed, because its writer
-    /// may have a `from` for the narrow type, which would run a second time (rule E12).
+    /// As [`between`](Self::between), but refuses to narrow an integer. The writer of stored data
+    /// may have a `from` for the narrow type, which would run twice after a rollback (rule E12).
     pub(crate) fn of_stored(writer: &Layout, reader: &Layout) -> Result<Self, Mismatch> {
         let plan = Self::between(writer, reader)?;
         let refusal = plan.narrowed.first().map(|it| Mismatch::narrowed(it));

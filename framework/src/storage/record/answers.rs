@@ -75,8 +75,8 @@ impl EffectNotes {
 }
 
 impl Contents {
-    /// Adds the answer of an effect, unless its state has ended. Returns false if there is no room,
-    /// among the answers or in the `bytes_max` that a record has beside its tail.
+    /// Adds the answer of an effect, unless its state has ended. Returns false if too many answers
+    /// wait, or if the record without its tail would exceed `bytes_max`.
     pub(crate) fn take_answer(
         &mut self,
         effect: &UnsentMessage,

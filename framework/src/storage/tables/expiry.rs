@@ -23,9 +23,9 @@ const METHOD: &str = "quorate.expiry";
 /// The most sweeps within the time for which entries are kept, and their shortest pause.
 const SWEEPS_MAX: u64 = 4;
 const PAUSE_MIN: u64 = 60_000;
-/// The entries that a pass reads for each put meanwhile, so that it keeps up with the puts, and the
-/// most that one turn reads for that reason.
+/// The entries that a pass reads for each put during the pass, so that removals keep up with puts.
 const READS_PER_PUT: u64 = 4;
+/// The most entries that one turn reads to catch up. Callers wait meanwhile.
 const OWED_MAX: u64 = 16_384;
 
 /// The progress of the removals in one table.
@@ -50,7 +50,7 @@ pub(super) fn expiry_block(expires: bool, archive: &[u8]) -> Vec<u8> {
     }
 }
 
-/// Sets the time in a value that has such a block.
+/// Returns a copy of a value with this time of expiry. The value must have an [`expiry_block`].
 pub(crate) fn with_expiry(value: &[u8], expires: u64) -> Bytes {
     let (start, rest) = value.split_at(HEAD_BYTES + MAGIC.len());
     let time = expires.to_le_bytes();

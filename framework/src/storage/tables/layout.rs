@@ -38,7 +38,7 @@ pub(crate) struct EncodedEntry {
     pub(crate) key: Bytes,
     pub(crate) value: Bytes,
     pub(crate) schema: (Bytes, Bytes),
-    /// The milliseconds for which the entry is kept. Its save gives the value its time.
+    /// The milliseconds for which the entry is kept. The save adds the time of expiry.
     pub(crate) kept: Option<u64>,
 }
 

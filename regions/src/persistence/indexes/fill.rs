@@ -163,7 +163,7 @@ impl ShardRecords {
         false
     }
 
-    /// Has the status name an index that is not filled, unless it names a failure as the cause.
+    /// Reports an index that is not filled, unless the status already names a failing function.
     fn report_fill(&self) {
         let filled = self.indexes.filled.borrow().clone().unwrap_or_default();
         let mut indexes = self.backend.indexes().iter();

@@ -290,7 +290,7 @@ impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
     }
 }
 
-/// Waits for the time, which a node that has just started may not know yet.
+/// Returns whether a value has expired. A node that has just started must first learn the time.
 async fn has_expired(store: &dyn StateStore, value: &[u8]) -> bool {
     match expiry_of(value) {
         Some(expires) => expires <= ClockReading::of(&*store.clock()).await.passed,
