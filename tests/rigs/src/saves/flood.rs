@@ -32,8 +32,6 @@ const MEASURED_SECONDS: u64 = 20;
 const CALM_SECONDS: u64 = 15;
 /// Longer than the deadline of any call.
 const DRAIN: Duration = Duration::from_secs(31);
-/// In a larger flood the callers starve the nodes on their cores, so saves can be in doubt.
-const CLEAN_FACTOR_MAX: f64 = 3.0;
 
 /// The work of each call. Each saves 500 bytes.
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -43,6 +41,14 @@ pub(super) enum Work {
     Once,
     /// The handler also computes for 30 ms.
     Cpu,
+}
+
+/// What follows from an error of the bystander, or of a call that was neither refused nor late.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum OtherErrors {
+    Fail,
+    /// The figures list it, so that a benchmark can show a flood that is too large.
+    List,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -73,9 +79,8 @@ struct Callers {
     tally: Mutex<Tally>,
 }
 
-/// Fails if a node dies or a lease expires. Up to [`CLEAN_FACTOR_MAX`], it also fails if a call of
-/// the bystander fails, or another one that was neither refused nor late.
-pub(super) async fn run(dir: &Path, work: Work, factors: &[f64]) -> Outcome {
+/// Floods one cluster with each of the factors. Fails if a node dies or a lease expires.
+pub(super) async fn run(dir: &Path, work: Work, factors: &[f64], others: OtherErrors) -> Outcome {
     let mut cluster = RunningCluster::start(dir, Layout::THREE_REGIONS).await?;
     let mut order = async |flood| {
         for node in 0..3 {
@@ -96,7 +101,7 @@ pub(super) async fn run(dir: &Path, work: Work, factors: &[f64]) -> Outcome {
     for &factor in factors {
         let tally = order(Some((capacity / 3.0, factor))).await?;
         tally.print_flood(work, capacity, factor);
-        are_all_in_excess &= factor > CLEAN_FACTOR_MAX || tally.other_errors().next().is_none();
+        are_all_in_excess &= tally.other_errors().next().is_none();
     }
     for node in 0..3 {
         let log = std::fs::read_to_string(cluster.dir.join(format!("n{node}.log")))?;
@@ -104,7 +109,7 @@ pub(super) async fn run(dir: &Path, work: Work, factors: &[f64]) -> Outcome {
             return Err("a lease has expired".into());
         }
     }
-    if !are_all_in_excess {
+    if others == OtherErrors::Fail && !are_all_in_excess {
         return Err("calls have failed that were not in excess".into());
     }
     cluster.stop().await

@@ -32,7 +32,8 @@ const USAGE: &str = "usage: saves MODE
   postgres DATABASE_URL    one node on an empty database of this machine, beside pgbench
   crawl KEYS [MIB]         reads each key once, on a node with at most so much memory
   index KEYS               adds an index to so many keys, and reads pages
-  flood saves|once|cpu FACTOR...    sends three regions so many times their capacity";
+  flood saves|once|cpu FACTOR...    sends three regions so many times their capacity
+  flood-figures saves|once|cpu FACTOR...    the same, but only lists unexpected errors";
 
 /// Runs the driver, or one of its nodes.
 pub fn main() -> ExitCode {
@@ -68,9 +69,13 @@ async fn drive(arguments: &[&str]) -> Outcome {
         ["crawl", keys] => crawl::run(dir, keys.parse()?, None).await,
         ["crawl", keys, mib] => crawl::run(dir, keys.parse()?, Some(mib.parse()?)).await,
         ["index", keys] => index::run(dir, keys.parse()?).await,
-        ["flood", work, ref factors @ ..] if !factors.is_empty() => {
+        [name @ ("flood" | "flood-figures"), work, ref factors @ ..] if !factors.is_empty() => {
             let factors: Result<Vec<_>, _> = factors.iter().map(|it| it.parse()).collect();
-            flood::run(dir, work.parse()?, &factors?).await
+            let others = match name {
+                "flood" => flood::OtherErrors::Fail,
+                _ => flood::OtherErrors::List,
+            };
+            flood::run(dir, work.parse()?, &factors?, others).await
         }
         _ => return Err(USAGE.into()),
     };
