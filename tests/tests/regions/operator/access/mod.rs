@@ -3,7 +3,7 @@
 //! - `commands`, `http`, `internal`: each role against each command, route and internal actor.
 //! - `clients`: the names of a client, and the refs that it receives or makes up.
 //! - `ends`: revoked and expired credentials, and the user's own authority.
-//! - `mistakes`: files and names that an operator gets wrong.
+//! - `mistakes`: files and names that an operator gets wrong; `moves`: regions that stop.
 //! - `audit`: the lines of the audit log; `files`: the modes of the data, and `quorate check`.
 
 mod audit;
@@ -14,6 +14,7 @@ mod files;
 mod http;
 mod internal;
 mod mistakes;
+mod moves;
 
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt as _;
