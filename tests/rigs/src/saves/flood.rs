@@ -43,7 +43,7 @@ pub(super) enum Work {
     Cpu,
 }
 
-/// What follows from an error of the bystander, or of a call that was neither refused nor late.
+/// The response to an error of the bystander, or of a call that was neither refused nor late.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum OtherErrors {
     Fail,
