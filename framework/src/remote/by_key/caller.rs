@@ -33,8 +33,8 @@ pub struct EarlyCalls {
     redirector: Arc<dyn EarlyTarget>,
     version: u64,
     idle: Option<Duration>,
-    /// The number by which the other node knows the actor.
-    target: watch::Sender<u64>,
+    /// The number by which the other node knows the actor, or its refusal to name the actor.
+    target: watch::Sender<Result<u64, Refusal>>,
 }
 
 impl Drop for EarlyCalls {
@@ -128,7 +128,7 @@ impl EarlyRedirector {
             Err(SendError::Down | SendError::Gone) => return Err(lost()),
             Err(_) => return Err(Unanswered::Refused),
         };
-        let target = watch::Sender::new(promised);
+        let target = watch::Sender::new(Ok(promised));
         let link = Arc::new(EarlyLink {
             session: Arc::clone(&session),
             target: target.subscribe(),
@@ -150,12 +150,18 @@ impl EarlyRedirector {
             }
             Ok(Err(Failure::Lost(CallError::NodeDown))) | Err(_) => return Err(lost()),
             Ok(Err(Failure::Refused(Refusal::Busy))) => return Ok((None, early)),
+            // The node refuses the early calls as `Gone`. A caller that pauses before its next
+            // attempt would miss the end of each lookup, and try again until its deadline.
+            Ok(Err(Failure::Refused(denied @ Refusal::Denied(_)))) => {
+                drop(early.target.send_replace(Err(denied)));
+                return Err(Unanswered::Refused);
+            }
             Ok(Err(_)) => return Err(Unanswered::Refused),
         };
         if let KeyAnswer::Running(address, _) = &answer
             && let Some(found) = address.number_on(owner.link.node())
         {
-            early.target.send_replace(found);
+            drop(early.target.send_replace(Ok(found)));
         }
         early.idle = idle;
         Ok((Some(answer), early))
@@ -171,7 +177,7 @@ enum Unanswered {
 /// The session of early calls. It keeps their answers back until [`EarlyCalls`] is dropped.
 struct EarlyLink {
     session: Arc<dyn NodeLink>,
-    target: watch::Receiver<u64>,
+    target: watch::Receiver<Result<u64, Refusal>>,
 }
 
 impl NodeLink for EarlyLink {
@@ -183,13 +189,14 @@ impl NodeLink for EarlyLink {
     ) -> Result<Option<RequestId>, SendError> {
         let (caller, mut target) = (caller.ok_or(SendError::Gone)?, self.target.clone());
         // The probe of a call that waits for long comes when the promised number is forgotten.
-        head.target = *target.borrow();
+        head.target = target.borrow().clone().map_err(|_| SendError::Gone)?;
         let (sender, reply) = oneshot::channel();
         let id = self.session.send(head, encode, Some(sender))?;
         tokio::spawn(erased(async move {
             if let Ok(reply) = reply.await {
                 while target.changed().await.is_ok() {}
-                drop(caller.send(reply));
+                let target = target.borrow().clone();
+                drop(caller.send(target.map_err(Failure::Refused).and(reply)));
             }
         }));
         Ok(id)

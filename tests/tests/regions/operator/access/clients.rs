@@ -84,6 +84,35 @@ async fn a_client_with_names_reaches_no_other_actor_even_by_a_ref() {
     assert_eq!(lobby.total_of(own).await, Ok(Some(0)));
 }
 
+/// On one thread, each call is sure to travel with the request for its key.
+#[tokio::test]
+async fn a_forbidden_call_with_once_is_denied_through_each_kind_of_ref() {
+    let site = Site::new();
+    let (cluster, ()) = tokio::join!(
+        site.start(),
+        site.issue("web", "--role client --names lobby")
+    );
+    let started = cluster.supervisor(JOBS).start("job", ()).await;
+    started.expect("it starts");
+    let client = site.client("web").await;
+    let lobby = client.singleton(LOBBY);
+    let received = lobby.vault().await.expect("it may call the lobby");
+    let received_key = lobby.purse("bob".to_owned()).await.expect("it may too");
+    for (kind, other) in [
+        ("singleton", client.singleton(VAULT)),
+        ("running key", client.keyed(PURSES).get("ann")),
+        ("new key", client.keyed(PURSES).get("eve")),
+        ("child", client.supervisor(JOBS).get("job")),
+        ("received singleton", received),
+        ("received key", received_key),
+    ] {
+        for key in ["a", "b"] {
+            let result = other.add(1).once(key).await;
+            assert!(is_denied(&result), "{kind}: {result:?}");
+        }
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_client_with_names_gives_a_child_no_ref_to_another_actor() {
     static AGENTS: Name<ClusterSupervisor<Purse, ActorRef<Purse>>> = Name::new("agents");

@@ -77,6 +77,10 @@ impl Purse {
     pub fn vault(&mut self, cx: &mut Context<Self>) -> ActorRef<Self> {
         quorate_regions::InCluster::singleton(cx.system(), VAULT)
     }
+
+    pub fn purse(&mut self, key: String, cx: &mut Context<Self>) -> ActorRef<Self> {
+        quorate_regions::InCluster::keyed(cx.system(), PURSES).get(&key)
+    }
 }
 
 /// The files of a cluster with one node.
