@@ -1,0 +1,13 @@
+//! The release 0.1.3, the commit `ec3286b0`: its programs, its data and its nodes.
+//!
+//! These tests are one program, because each further one takes long to link.
+
+#[path = "../common/mod.rs"]
+mod common;
+mod data;
+#[path = "../common/files.rs"]
+mod files;
+/// The program that stored the data of format 5. Its actors read them here.
+#[allow(warnings, clippy::all, clippy::pedantic)]
+#[path = "../../data/format_5.rs"]
+mod stored;
