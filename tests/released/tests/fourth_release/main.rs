@@ -2,6 +2,8 @@
 //!
 //! These tests are one program, because each further one takes long to link.
 
+#[allow(warnings, clippy::all, clippy::pedantic)]
+mod api;
 #[path = "../common/mod.rs"]
 mod common;
 mod data;
