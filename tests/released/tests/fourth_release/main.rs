@@ -9,7 +9,16 @@ mod common;
 mod data;
 #[path = "../common/files.rs"]
 mod files;
+#[path = "../common/leader.rs"]
+mod leader;
+#[allow(
+    dead_code,
+    reason = "only other releases read the configuration of a node"
+)]
+#[path = "../common/node.rs"]
+mod node;
 /// The program that stored the data of format 5. Its actors read them here.
 #[allow(warnings, clippy::all, clippy::pedantic)]
 #[path = "../../data/format_5.rs"]
 mod stored;
+mod upgrade;
