@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
+use quorate::host::world::SimulatedHost;
 use quorate::testing::{Simulation, SimulationOutcome, note, random_below};
 use quorate_regions::testing::TestCluster;
 use tokio::time::{sleep, timeout};
@@ -70,6 +71,47 @@ fn a_real_clock_is_found_by_the_replay() {
 fn a_thread_fails_the_run() {
     fails_with("started a thread", async || {
         tokio::task::spawn_blocking(|| ()).await.unwrap();
+    });
+}
+
+#[test]
+fn a_real_socket_is_refused_and_named() {
+    fails_with("cannot open a real socket", async || {
+        tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+        Ok(())
+    });
+}
+
+#[test]
+fn an_idle_machine_runs_on_time_for_a_task_or_a_timer_from_another_machine() {
+    Simulation::new().seeds(4).run(async || {
+        let process = SimulatedHost::new("idle").start();
+        process.handle().spawn(sleep(1_000 * SECOND));
+        for millis in [1, 2, 63, 64, 777, 5_001] {
+            let (began, time) = (Instant::now(), Duration::from_millis(millis));
+            let timer = {
+                let _there = process.handle().enter();
+                sleep(time)
+            };
+            timer.await;
+            let ran = process.handle().spawn(async { Instant::now() }).await?;
+            // Each of the two wake-ups may come after the turn of its machine.
+            let lateness = (ran - began).checked_sub(time).expect("it is not early");
+            assert!(lateness <= Duration::from_millis(2), "{lateness:?}");
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn an_idle_machine_gets_no_turns() {
+    Simulation::new().run(async || {
+        let process = SimulatedHost::new("idle").start();
+        let runtime = process.handle().metrics();
+        process.handle().spawn(sleep(60 * SECOND)).await?;
+        let turns = runtime.worker_park_count(0);
+        assert!((1..20).contains(&turns), "{turns}");
+        Ok(())
     });
 }
 

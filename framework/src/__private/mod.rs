@@ -57,8 +57,8 @@ pub use crate::storage::RowStore;
 /// Lets a [`Simulation`](crate::testing::Simulation) control the clocks and the random numbers of
 /// this program. Write it once in a test binary, outside of any function.
 ///
-/// It replaces libc's `clock_gettime` and `getrandom`. Tests without a simulation still get the
-/// real time and real random numbers. Do not use it in a program that you deploy.
+/// It replaces libc's `clock_gettime`, `getrandom`, `epoll_wait` and `epoll_ctl`. Tests without a
+/// simulation still get the answers of the kernel. Do not use it in a program that you deploy.
 #[cfg(feature = "test-util")]
 #[doc(hidden)]
 #[macro_export]
@@ -79,6 +79,28 @@ macro_rules! __simulation_hooks {
             unsafe extern "C" fn getrandom(bytes: *mut u8, count: usize, flags: c_uint) -> isize {
                 // SAFETY: the callers of libc's function pass `count` writable bytes.
                 unsafe { hooks::getrandom(bytes, count, flags) }
+            }
+
+            #[unsafe(no_mangle)]
+            unsafe extern "C" fn epoll_wait(
+                poller: c_int,
+                events: *mut c_void,
+                count: c_int,
+                timeout: c_int,
+            ) -> c_int {
+                // SAFETY: the callers of libc's function pass `count` writable events.
+                unsafe { hooks::epoll_wait(poller, events.cast(), count, timeout) }
+            }
+
+            #[unsafe(no_mangle)]
+            unsafe extern "C" fn epoll_ctl(
+                poller: c_int,
+                operation: c_int,
+                file: c_int,
+                event: *mut c_void,
+            ) -> c_int {
+                // SAFETY: the callers of libc's function pass a readable event, or null.
+                unsafe { hooks::epoll_ctl(poller, operation, file, event.cast()) }
             }
         };
     };

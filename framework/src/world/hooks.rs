@@ -1,8 +1,9 @@
-//! The clock and the random numbers of the world, in the place of two functions of libc.
+//! The clock, the random numbers and the waits of the world, in the place of functions of libc.
 //!
 //! The standard library, tokio and most other crates read the time by `clock_gettime`, and seed
 //! their generators by `getrandom`. So timers, `select!` and the order of hash maps follow the
-//! seed without any change to their code. Other threads get the answers of the kernel.
+//! seed without any change to their code. An idle runtime calls `epoll_wait` with the time until
+//! its next timer, which the world thus learns. Other threads get the answers of the kernel.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -40,8 +41,8 @@ pub(super) fn enable(seed: u64) {
     );
 }
 
-pub(super) fn advance(time: Duration) {
-    ELAPSED.set(Some(elapsed() + time));
+pub(super) fn advance_to(time: Duration) {
+    ELAPSED.set(Some(time));
 }
 
 /// Switches to the wall clock of a machine, by its reading at the time when the world began. `None`
@@ -117,4 +118,60 @@ pub unsafe fn getrandom(bytes: *mut u8, count: usize, flags: libc::c_uint) -> is
         unsafe { bytes.add(offset).write(random_below(256) as u8) };
     }
     count.cast_signed()
+}
+
+/// Answers for libc's function. A simulated runtime never sleeps, and gets no event.
+///
+/// # Safety
+///
+/// `events` is valid for writes of `count` events.
+#[cfg(target_os = "linux")]
+pub unsafe fn epoll_wait(
+    poller: libc::c_int,
+    events: *mut libc::epoll_event,
+    count: libc::c_int,
+    timeout: libc::c_int,
+) -> libc::c_int {
+    if is_simulated() {
+        super::stepper::note_wait(poller, timeout);
+        return 0;
+    }
+    // SAFETY: the kernel writes at most `count` events, which the caller allows. The mask of
+    // signals may be null.
+    unsafe { libc::epoll_pwait(poller, events, count, timeout, std::ptr::null()) }
+}
+
+/// Answers for libc's function. Refuses a real socket, which would never become ready in the world.
+///
+/// # Safety
+///
+/// `event` is null, or valid for a read.
+#[cfg(target_os = "linux")]
+pub unsafe fn epoll_ctl(
+    poller: libc::c_int,
+    operation: libc::c_int,
+    file: libc::c_int,
+    event: *mut libc::epoll_event,
+) -> libc::c_int {
+    if operation == libc::EPOLL_CTL_ADD && is_simulated() && !super::stepper::is_building() {
+        super::note("cannot open a real socket or pipe in a simulation; replace it by a fake");
+        // SAFETY: libc returns the address of this thread's `errno`, which is valid for writes.
+        unsafe { *libc::__errno_location() = libc::ENOTSUP };
+        return -1;
+    }
+    // SAFETY: the kernel only reads `event`, which the caller allows.
+    unsafe { libc::syscall(libc::SYS_epoll_ctl, poller, operation, file, event) as _ }
+}
+
+/// Returns whether the runtime with this epoll instance was woken since the last call. Tokio wakes
+/// it for each task that becomes ready, and for each timer that ends before the earlier ones.
+pub(super) fn take_wake_up(poller: std::ffi::c_int) -> bool {
+    #[cfg(target_os = "linux")]
+    {
+        let mut event = libc::epoll_event { events: 0, u64: 0 };
+        // SAFETY: the kernel writes at most one event, to `event`. The mask of signals may be null.
+        unsafe { libc::epoll_pwait(poller, &raw mut event, 1, 0, std::ptr::null()) != 0 }
+    }
+    #[cfg(not(target_os = "linux"))]
+    unreachable!("only Linux has the epoll instance {poller}")
 }

@@ -1,7 +1,7 @@
 //! The simulated world: machines that one thread runs in turn, in virtual time and from one seed.
 //!
 //! ```text
-//! hooks     the clock and the random numbers, in the place of two functions of libc
+//! hooks     the clock, the random numbers and the waits, in the place of functions of libc
 //! host      a machine, and the process that runs on it
 //! stepper   runs the tokio runtime of a process until it is idle
 //! network   the bytes on their way between machines
@@ -34,9 +34,6 @@ use self::network::Network;
 use self::stepper::Stepper;
 use self::trace::EventTrace;
 
-/// The time between two turns of a machine. It is the resolution of tokio's timers.
-const TICK: Duration = Duration::from_millis(1);
-
 thread_local! {
     /// Never dropped, because the destructors of other thread-locals may still close sockets.
     static WORLD: RefCell<ManuallyDrop<World>> = RefCell::default();
@@ -53,6 +50,16 @@ struct World {
     trace: EventTrace,
 }
 
+impl World {
+    /// Returns the time at which the next packet arrives or the next frozen machine goes on.
+    fn next_event(&self) -> Duration {
+        let thaws = self.hosts.iter().map(|it| it.frozen_until);
+        let thaws = thaws.filter(|it| *it > elapsed());
+        let events = thaws.chain(self.network.next_arrival(&self.hosts));
+        events.min().unwrap_or(Duration::MAX)
+    }
+}
+
 /// Runs `change` on the world. Tasks are woken afterwards, because a waker may drop a socket.
 fn with<T>(change: impl FnOnce(&mut World) -> T) -> T {
     let (result, woken) = WORLD.with_borrow_mut(|it| (change(it), it.network.take_woken()));
@@ -60,8 +67,11 @@ fn with<T>(change: impl FnOnce(&mut World) -> T) -> T {
     result
 }
 
-/// Makes this thread a world, and runs `test` on its first machine. `on_tick` runs after each
-/// millisecond.
+/// Makes this thread a world, and runs `test` on its first machine.
+///
+/// Each machine has one turn in a millisecond, which is the resolution of tokio's timers. The time
+/// jumps over the milliseconds in which all machines are idle. `on_tick` runs whenever the time has
+/// moved, and so at least at each full second.
 pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl FnMut()) -> T {
     let own = SimulatedHost::new("test");
     hooks::enable(seed);
@@ -75,11 +85,23 @@ pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl
         for last in (1..order.len()).rev() {
             order.swap(last, random_below(last as u64 + 1) as usize);
         }
+        // `None` after any step, because a step may wake a machine that has had its turn.
+        let mut next_timer = Some(Duration::MAX);
         for &host in &order {
-            if let Some(process) = host.enter() {
-                process.step();
-            } else if host == own && !host.is_frozen() {
-                output = stepper.step_with(test.as_mut());
+            let process = host.enter();
+            let runtime = match &process {
+                Some(process) => process,
+                None if host == own && !host.is_frozen() => &stepper,
+                None => continue,
+            };
+            if let Some(until) = runtime.idle_until() {
+                next_timer = next_timer.map(|it| it.min(until));
+                continue;
+            }
+            next_timer = None;
+            match process {
+                Some(process) => process.step(),
+                None => output = stepper.step_with(test.as_mut()),
             }
             while let Some((host, killed)) = WORLD.with_borrow_mut(|it| it.killed.pop()) {
                 host.enter();
@@ -90,9 +112,18 @@ pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl
             return output;
         }
         hooks::AHEAD.take();
-        hooks::advance(TICK);
+        let next = next_timer.map(|it| it.min(WORLD.with_borrow(|world| world.next_event())));
+        hooks::advance_to(next_tick(next.unwrap_or_default()));
         on_tick();
     }
+}
+
+/// Returns the first full millisecond from `event` on that lies ahead, or the next full second.
+fn next_tick(event: Duration) -> Duration {
+    let now = elapsed();
+    let event = event.min(Duration::from_secs(now.as_secs() + 1));
+    let millis = event.as_nanos().div_ceil(1_000_000);
+    Duration::from_millis(millis.max(now.as_millis() + 1) as u64)
 }
 
 /// Lets the world keep its events from now on.

@@ -102,10 +102,7 @@ impl Network {
         let now = elapsed();
         let is_due = |packet: &(Duration, Packet)| packet.0 <= now;
         let may_arrive = |&end: &usize| {
-            self.ends[end].travelling.front().is_none_or(is_due)
-                && !self.link_to(end).is_cut
-                && !hosts[self.ends[end].host.0].is_off
-                && !hosts[self.ends[end ^ 1].host.0].is_off
+            self.ends[end].travelling.front().is_none_or(is_due) && self.is_passable(end, hosts)
         };
         for end in self
             .busy
@@ -121,6 +118,13 @@ impl Network {
                 self.busy.remove(&end);
             }
         }
+    }
+
+    /// Returns the time at which the next packet is due, unless a link or a machine changes.
+    pub(super) fn next_arrival(&self, hosts: &[HostState]) -> Option<Duration> {
+        let ends = self.busy.iter().filter(|it| self.is_passable(**it, hosts));
+        ends.filter_map(|&end| Some(self.ends[end].travelling.front()?.0))
+            .min()
     }
 
     /// Returns the address of a new listener, and its number.
@@ -264,6 +268,11 @@ impl Network {
     /// Returns the machines of this end and of the other one.
     pub(super) fn hosts_of(&self, end: usize) -> [SimulatedHost; 2] {
         [self.ends[end].host, self.ends[end ^ 1].host]
+    }
+
+    fn is_passable(&self, end: usize, hosts: &[HostState]) -> bool {
+        let [to, from] = self.hosts_of(end);
+        !self.link_to(end).is_cut && !hosts[to.0].is_off && !hosts[from.0].is_off
     }
 
     fn link_to(&self, end: usize) -> LinkQuality {

@@ -1,18 +1,21 @@
 //! Runs the tokio runtime of one process until it is idle.
 //!
 //! The runtime is not paused: it reads the virtual time like any other code. It never sleeps,
-//! because the step ends at the moment when the runtime is about to.
+//! because the step ends at the moment when the runtime is about to. It needs no further step until
+//! that sleep would have ended, by its timeout or by a wake-up.
 
 use std::cell::{Cell, RefCell};
+use std::ffi::c_int;
 use std::future::{pending, poll_fn};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
+use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
-use super::hooks::AHEAD;
+use super::hooks::{AHEAD, elapsed, take_wake_up};
 
 /// The readings of the clock after which a step ends although tasks are ready. Otherwise a task
 /// that yields in a loop would stop the time for which it waits.
@@ -23,12 +26,28 @@ thread_local! {
     /// Ends the step that runs.
     static END: RefCell<Option<Waker>> = const { RefCell::new(None) };
     static READINGS: Cell<u32> = const { Cell::new(0) };
+    /// The sleep with which the present step has ended.
+    static SLEEP: Cell<Option<Sleep>> = const { Cell::new(None) };
+    /// Whether tokio is known to sleep in `epoll_wait`. If a later release of it chose another
+    /// function, each step would end just before the sleep, and no step would be skipped.
+    static SEES_SLEEPS: Cell<bool> = const { Cell::new(false) };
+    static IS_BUILDING: Cell<bool> = const { Cell::new(false) };
     static HAS_STARTED_THREAD: Cell<bool> = const { Cell::new(false) };
 }
 
 pub(super) struct Stepper {
     runtime: Runtime,
     is_woken: Arc<WakeFlag>,
+    /// `None` if the last step has ended while tasks were ready.
+    sleep: Cell<Option<Sleep>>,
+}
+
+/// The sleep that an idle runtime has asked the kernel for.
+#[derive(Clone, Copy)]
+struct Sleep {
+    /// The epoll instance of the runtime.
+    poller: c_int,
+    until: Duration,
 }
 
 /// Notes that the future of the test can go on. It is no task, so it need not be `Send`.
@@ -41,15 +60,32 @@ impl Stepper {
             HAS_STARTED_THREAD.set(true);
             "blocking".to_owned()
         });
-        let runtime = builder.enable_time().on_thread_park(end_step).build();
+        builder.on_thread_park(|| {
+            if !SEES_SLEEPS.get() {
+                end_step();
+            }
+        });
+        IS_BUILDING.set(true);
+        let runtime = builder.enable_all().build();
+        IS_BUILDING.set(false);
         Self {
-            runtime: runtime.expect("a runtime without I/O needs nothing of the system"),
+            runtime: runtime.expect("the process may open a few more files"),
             is_woken: Arc::new(WakeFlag(AtomicBool::new(true))),
+            sleep: Cell::new(None),
         }
     }
 
     pub(super) fn handle(&self) -> &Handle {
         self.runtime.handle()
+    }
+
+    /// Returns the time until which the runtime has nothing to do. After `None`, a step must
+    /// follow, because this consumes the runtime's wake-up.
+    pub(super) fn idle_until(&self) -> Option<Duration> {
+        let sleep = self.sleep.get()?;
+        let is_idle =
+            sleep.until > elapsed() && !self.is_woken.get() && !take_wake_up(sleep.poller);
+        is_idle.then_some(sleep.until)
     }
 
     pub(super) fn step(&self) {
@@ -58,12 +94,14 @@ impl Stepper {
 
     /// Polls `main` too, and returns its output when it is ready.
     pub(super) fn step_with<F: Future>(&self, mut main: Pin<&mut F>) -> Option<F::Output> {
-        // Tokio fires the due timers when it runs out of tasks, so their tasks need a second round.
+        // Tokio fires the due timers when it runs out of tasks, so `main` may need a second round.
         let mut rounds = 0..2;
-        self.runtime.block_on(poll_fn(|cx| {
-            if rounds.next().is_none() || !AHEAD.get().is_zero() {
+        let output = self.runtime.block_on(poll_fn(|cx| {
+            let is_idle = SLEEP.get().is_some() && !self.is_woken.get();
+            if is_idle || rounds.next().is_none() || !AHEAD.get().is_zero() {
                 return Poll::Ready(None);
             }
+            SLEEP.set(None);
             READINGS.set(0);
             END.set(Some(cx.waker().clone()));
             if !self.is_woken.0.swap(false, Ordering::Relaxed) {
@@ -73,8 +111,33 @@ impl Stepper {
             main.as_mut()
                 .poll(&mut Context::from_waker(&waker))
                 .map(Some)
-        }))
+        }));
+        self.sleep.set(SLEEP.take());
+        if let Some(sleep) = self.sleep.get() {
+            // The runtime has woken itself, at least to end the step.
+            take_wake_up(sleep.poller);
+        }
+        output
     }
+}
+
+/// Ends the step if its runtime asks for a sleep. `timeout` is in milliseconds, or -1 for none.
+#[cfg(target_os = "linux")]
+pub(super) fn note_wait(poller: c_int, timeout: c_int) {
+    SEES_SLEEPS.set(true);
+    let until = match u64::try_from(timeout) {
+        Ok(0) => return,
+        Ok(millis) => elapsed() + Duration::from_millis(millis),
+        Err(_) => Duration::MAX,
+    };
+    SLEEP.set(Some(Sleep { poller, until }));
+    end_step();
+}
+
+/// Returns whether a runtime is being built, which registers files of its own with the kernel.
+#[cfg(target_os = "linux")]
+pub(super) fn is_building() -> bool {
+    IS_BUILDING.get()
 }
 
 #[cfg(target_os = "linux")]
@@ -92,6 +155,12 @@ pub(crate) fn has_started_thread() -> bool {
 pub(super) fn end_step() {
     if let Some(step) = END.take() {
         step.wake();
+    }
+}
+
+impl WakeFlag {
+    fn get(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
     }
 }
 
