@@ -156,8 +156,12 @@ impl BucketSet {
         self.0 >> bucket & 1 == 1
     }
 
+    pub(super) fn only(bucket: u8) -> Self {
+        Self(1 << bucket)
+    }
+
     pub(super) fn of_key(key: &str) -> Self {
-        Self(1 << bucket_of(key))
+        Self::only(bucket_of(key))
     }
 
     pub(super) fn of_keys<'a>(keys: impl Iterator<Item = &'a String>) -> Self {
@@ -166,6 +170,14 @@ impl BucketSet {
 
     pub(super) fn is_empty(self) -> bool {
         self.0 == 0
+    }
+
+    pub(super) fn union(self, other: Self) -> Self {
+        Self(self.0 | other.0)
+    }
+
+    pub(super) fn intersection(self, other: Self) -> Self {
+        Self(self.0 & other.0)
     }
 
     pub(super) fn without(self, other: Self) -> Self {

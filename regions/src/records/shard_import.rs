@@ -154,7 +154,7 @@ impl ShardImport {
                 stage: ImportStage::Rows,
                 fence: self.fence,
                 floors: self.floors.remove_entry(&bucket).into_iter().collect(),
-                buckets: BucketSet::of(|it| it == bucket),
+                buckets: BucketSet::only(bucket),
                 ..new
             });
         }

@@ -180,8 +180,7 @@ impl ShardHolder {
                     .iter()
                     .filter(|it| digest(it.1) == digest(summary));
                 if digest(summary).is_some() && equal.count() >= quorum {
-                    has_new_source |=
-                        self.regions[*region].add_sources(BucketSet::of(|it| it == bucket));
+                    has_new_source |= self.regions[*region].add_sources(BucketSet::only(bucket));
                 }
             }
         }
@@ -315,8 +314,7 @@ impl KnownRegion {
     /// one of them is new.
     fn add_sources(&mut self, agreed: BucketSet) -> bool {
         let before = self.sources;
-        let is_new = |bucket| agreed.has(bucket) && self.candidates.has(bucket);
-        self.sources = BucketSet::of(|bucket| self.sources.has(bucket) || is_new(bucket));
+        self.sources = before.union(agreed.intersection(self.candidates));
         self.sources != before
     }
 }

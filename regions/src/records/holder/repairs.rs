@@ -161,7 +161,7 @@ impl ShardHolder {
             repair.buckets.has(it) && it < unfinished
         }));
         let useful = self.scanned_buckets();
-        repair.buckets = BucketSet::of(|it| repair.buckets.has(it) && useful.has(it));
+        repair.buckets = repair.buckets.intersection(useful);
         if repair.buckets.is_empty() {
             drop(repair);
             return self.continue_scan(now);
