@@ -144,12 +144,15 @@ fn a_node_without_records_that_was_removed_for_its_silence_follows_its_region_ag
         sleep(5 * SECOND).await;
         let status = node.cluster().status().await.ok_or("it has stopped")?;
         assert!(status.to_string().contains("n0"), "{status}");
-        assert_eq!((status.unapplied, status.problems()), (0, Vec::new()));
+        assert_eq!(status.problems(), [""; 0]);
+        // The entry of a renewal may be under way at any moment.
+        assert!(status.unapplied <= 1, "{status}");
         Ok(())
     });
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_node_without_records_replaces_no_voter_and_the_status_says_so() {
     run(async || {
         let status = silent_voter().await?;
@@ -191,6 +194,7 @@ async fn silent_voter() -> Result<String, SimulationError> {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_node_that_begins_anew_with_records_replaces_a_voter_and_has_all_of_them() {
     run(new_spare);
 }

@@ -4,7 +4,6 @@ use quorate_regions::prelude::*;
 use tests::simulate;
 
 use super::Ending::{Forget, Stay};
-use super::receivers::deliver_unconfirmed;
 use super::{JOBS, World, pay, received};
 
 #[test]
@@ -27,7 +26,12 @@ fn after_an_outage_only_the_unhandled_message_waits_for_the_next_child() {
     simulate(async || {
         let world = World::alone().await;
         let job = world.child("job").await;
-        deliver_unconfirmed(&world, "job", &job).await;
+        // The stop takes seconds, so the courier then pauses for longer than the next steps take.
+        world.probe.faults.add("job is slow");
+        pay(&world.get("ann"), &job, 1, Stay).await;
+        let has_added = async || (world.probe.count("job adds") == 1).then_some(());
+        tests::until("the delivery", has_added).await;
+        world.probe.faults.take();
         world.node().supervisor(JOBS).stop("job").await.unwrap();
         pay(&world.get("ann"), &job, 2, Forget).await;
         let unsent = async || {

@@ -36,7 +36,7 @@ impl NotingBank {
 }
 
 /// Lets a receiver save the number 1 from `ann`, which hears no confirmation.
-pub(super) async fn deliver_unconfirmed(world: &World, key: &str, to: &ActorRef<Account>) {
+async fn deliver_unconfirmed(world: &World, key: &str, to: &ActorRef<Account>) {
     world.probe.faults.add(format!("{key} does not confirm"));
     pay(&world.get("ann"), to, 1, Stay).await;
     assert_eq!(received(to, 1).await, [1]);
