@@ -21,7 +21,12 @@
 
 #![cfg(target_os = "linux")]
 #![allow(clippy::large_futures, reason = "the world boxes its test")]
+#![cfg_attr(
+    not(feature = "slow"),
+    allow(unused, reason = "the slow tests use the rest of the helpers")
+)]
 
+#[cfg(feature = "slow")]
 mod backups;
 mod bank;
 mod clocks;
@@ -58,6 +63,15 @@ fn set_key(node: &quorate_regions::testing::TestNode, key: &str, value: Option<&
         node.config_file(),
         format!("{}\n{line}\n", kept.join("\n")),
     )?)
+}
+
+/// Returns how many of its seeds a scenario plays: all with the feature `slow`, and else a tenth.
+fn seed_count(all: u64) -> u64 {
+    if cfg!(feature = "slow") {
+        all
+    } else {
+        all.div_ceil(10)
+    }
 }
 
 fn one_of<T: Clone>(items: &[T]) -> T {

@@ -52,6 +52,15 @@ pub fn simulate<T: quorate::testing::SimulationOutcome>(test: impl AsyncFn() -> 
     }
 }
 
+/// Returns how many of its seeds a model plays: all with the feature `slow`, and else a tenth.
+pub const fn seed_count(all: u64) -> u64 {
+    if cfg!(feature = "slow") {
+        all
+    } else {
+        all.div_ceil(10)
+    }
+}
+
 /// Reports a test that this machine cannot run.
 ///
 /// # Panics

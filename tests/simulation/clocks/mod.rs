@@ -11,9 +11,11 @@
 
 mod account;
 mod epochs;
+#[cfg(feature = "slow")]
 mod feeds;
 mod jumps;
 mod one_wrong;
+#[cfg(feature = "slow")]
 mod terms;
 
 use std::time::{Duration, SystemTime};

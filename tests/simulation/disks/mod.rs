@@ -8,4 +8,5 @@
 mod failures;
 mod notes;
 mod repairs;
+#[cfg(feature = "slow")]
 mod sweep;

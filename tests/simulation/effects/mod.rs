@@ -7,6 +7,7 @@
 mod customer;
 mod directed;
 mod outside;
+#[cfg(feature = "slow")]
 mod sweep;
 
 use quorate::Effect;

@@ -12,6 +12,7 @@ mod model;
 mod player;
 mod store;
 mod stuck;
+#[cfg(feature = "slow")]
 mod sweep;
 
 use quorate::testing::SimulationError;

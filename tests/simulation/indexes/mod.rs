@@ -6,6 +6,7 @@
 
 mod changes;
 mod reads;
+#[cfg(feature = "slow")]
 mod sweep;
 
 use std::cell::Cell;

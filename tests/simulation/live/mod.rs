@@ -8,10 +8,12 @@
 
 mod assistant;
 mod distance;
+#[cfg(feature = "slow")]
 mod ends;
 mod planned_moves;
 mod reader;
 mod room;
+#[cfg(feature = "slow")]
 mod sweep;
 
 use quorate_regions::prelude::*;

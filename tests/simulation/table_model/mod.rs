@@ -220,7 +220,7 @@ async fn scenario() {
 
 #[test]
 fn a_table_is_like_a_map_and_no_call_runs_twice() {
-    Simulation::new().seeds(20).run(scenario);
+    Simulation::new().seeds(crate::seed_count(20)).run(scenario);
 }
 
 /// Defines tests in which some seed must violate the model.

@@ -6,6 +6,11 @@
 //! A test of a cluster runs in virtual time, by [`simulate`](tests::simulate), unless it needs the
 //! kernel, processes, threads, the command `quorate`, HTTP or a database.
 
+#![cfg_attr(
+    not(feature = "slow"),
+    allow(unused, reason = "the slow tests use the rest of the helpers")
+)]
+
 pub mod backup;
 #[path = "../../released/backup_1/mod.rs"]
 pub mod backup_1;

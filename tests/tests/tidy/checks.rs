@@ -64,8 +64,9 @@ fn each_target_that_the_test_command_does_not_run_belongs_to_a_check() {
         let packages = metadata["packages"].as_array().unwrap().iter();
         for target in packages.flat_map(|it| it["targets"].as_array().unwrap()) {
             let [kind, name] = [&target["kind"][0], &target["name"]].map(|it| it.as_str().unwrap());
+            let is_slow = target["required-features"][0] == "slow";
             let belongs = match kind {
-                "test" if target["test"] == true => true,
+                "test" if target["test"] == true && !is_slow => true,
                 "bin" if name.starts_with("released_") => is_started_by_released_tests(name),
                 "bin" | "example" | "bench" | "test" => is_named(&[&format!("--{kind}"), name]),
                 _ => true,

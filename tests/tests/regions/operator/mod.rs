@@ -7,6 +7,7 @@ mod certificates;
 mod changes;
 mod keys;
 mod records;
+#[cfg(feature = "slow")]
 mod regions;
 mod reports;
 mod states;
@@ -257,10 +258,6 @@ async fn a_file_is_checked_and_its_nodes_are_tried() {
         "a line for each mistake: {output}"
     );
 
-    std::fs::write(&file, &good).expect("a file");
-    let (outcome, output) = quorate(&file, &["status"]).await;
-    assert_eq!(outcome, Exit::NoCluster, "{output}");
-
     let cluster = Cluster::builder(site.config(0)).join();
     let joining = tokio::spawn(cluster);
     let (outcome, output) = until("the first node answers", async || {
@@ -273,4 +270,15 @@ async fn a_file_is_checked_and_its_nodes_are_tried() {
     assert_eq!(outcome, Exit::Problem, "two nodes do not run: {output}");
     assert_eq!(output.matches("does not answer").count(), 2, "{output}");
     joining.abort();
+}
+
+#[test]
+fn the_status_says_that_no_node_answers() {
+    simulate(async || {
+        let cluster = TestCluster::start(&[("east", 1)], |node| node).await?;
+        cluster.kill("east").await;
+        let (outcome, output) = quorate(cluster.node("east", 0).config_file(), &["status"]).await;
+        assert_eq!(outcome, Exit::NoCluster, "{output}");
+        Ok(())
+    });
 }

@@ -1,21 +1,36 @@
 //! Records in PostgreSQL. `.ci/postgres` runs the ignored tests, each with a server of its own.
 
+#[cfg(feature = "slow")]
 mod certificates;
+#[cfg(feature = "slow")]
 mod effects;
+#[cfg(feature = "slow")]
 mod failing_methods;
+#[cfg(feature = "slow")]
 mod failures;
+#[cfg(feature = "slow")]
 mod indexes;
+#[cfg(feature = "slow")]
 mod isolation;
+#[cfg(feature = "slow")]
 mod json_view;
+#[cfg(feature = "slow")]
 mod locks;
+#[cfg(feature = "slow")]
 mod mistakes;
+#[cfg(feature = "slow")]
 mod outages;
+#[cfg(feature = "slow")]
 mod poolers;
 mod proxy;
+#[cfg(feature = "slow")]
 mod records;
+#[cfg(feature = "slow")]
 mod rows;
 pub(crate) mod server;
+#[cfg(feature = "slow")]
 mod standbys;
+#[cfg(feature = "slow")]
 mod stores;
 
 use std::convert::identity;
