@@ -46,6 +46,7 @@ impl Counter {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn calls_to_a_sender_do_not_put_its_messages_off() {
     Simulation::new().replays(0).run(async || {
         let cluster = with_old_messages(SENDERS).await?;

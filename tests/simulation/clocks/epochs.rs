@@ -13,6 +13,7 @@ use crate::Outcome;
 use crate::planted::is_found;
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn epochs_grow_when_the_only_region_returns_to_a_copy_after_recoveries() {
     for voters in [1, 3] {
         let scenario = async || restored_after_recoveries(voters).await;

@@ -43,6 +43,7 @@ impl Meter {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn numbers_rise_after_the_wrong_clock_is_set() {
     Simulation::new().replays(0).run(readings_around_a_dispute);
 }

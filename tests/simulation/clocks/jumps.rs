@@ -40,6 +40,7 @@ async fn ahead_and_back() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_time_follows_the_clocks_after_the_regions_have_changed() {
     Simulation::new().replays(0).run(jump_after_a_change);
 }

@@ -42,6 +42,7 @@ fn the_status_names_a_wrong_clock_until_it_is_set() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn keys_stay_while_two_clocks_disagree_and_the_third_is_unknown() {
     Simulation::new().replays(0).run(repeated_deposits);
 }
@@ -109,6 +110,7 @@ fn a_periodic_reminder_keeps_its_period_while_two_clocks_disagree() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_restarted_node_learns_the_clock_of_a_region_that_is_down() {
     Simulation::new().replays(0).run(restart_beside_a_witness);
 }
@@ -132,7 +134,10 @@ async fn restart_beside_a_witness() -> Outcome {
 
 #[test]
 fn a_node_with_a_slow_clock_waits_for_the_time_before_its_first_save() {
-    Simulation::new().seeds(3).replays(0).run(first_save);
+    Simulation::new()
+        .seeds(crate::seed_count(3))
+        .replays(0)
+        .run(first_save);
 }
 
 #[test]
@@ -152,17 +157,20 @@ async fn first_save() -> Outcome {
 
 #[test]
 fn entries_expire_by_the_time_of_the_cluster_from_the_first_call_on() {
-    Simulation::new().seeds(3).replays(0).run(async || {
-        let cluster = start("south", account::singleton).await?;
-        let account = || cluster.node("south", 0).singleton(ACCOUNT);
-        let put = async || Ok(account().put_tokens().timeout(ROUND).await??);
-        first_call(&cluster, put).await?;
-        sleep(10 * SECOND).await;
-        assert_eq!(account().tokens().await??, [false, true]);
-        let read = async || Ok(account().tokens().timeout(ROUND).await??);
-        assert_eq!(first_call(&cluster, read).await?, [false, true]);
-        Outcome::Ok(())
-    });
+    Simulation::new()
+        .seeds(crate::seed_count(3))
+        .replays(0)
+        .run(async || {
+            let cluster = start("south", account::singleton).await?;
+            let account = || cluster.node("south", 0).singleton(ACCOUNT);
+            let put = async || Ok(account().put_tokens().timeout(ROUND).await??);
+            first_call(&cluster, put).await?;
+            sleep(10 * SECOND).await;
+            assert_eq!(account().tokens().await??, [false, true]);
+            let read = async || Ok(account().tokens().timeout(ROUND).await??);
+            assert_eq!(first_call(&cluster, read).await?, [false, true]);
+            Outcome::Ok(())
+        });
 }
 
 /// Restarts `south` with a slow clock, and makes a call at once. That node wins its lease when the

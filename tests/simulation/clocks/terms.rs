@@ -17,6 +17,7 @@ const CALM: u32 = 40;
 const ELECTIONS_MAX: usize = 30;
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_voter_that_misses_a_second_recovery_from_one_copy_gives_up_the_lost_entries() {
     Simulation::new().seeds(4).replays(0).run(two_recoveries);
 }

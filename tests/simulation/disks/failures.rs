@@ -7,6 +7,7 @@ use super::notes::{ERASURE_PAUSE, NOTES, Notes, last_repair};
 use crate::Outcome;
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_status_names_the_disk_of_a_silent_region_and_not_the_network() {
     let scenario = async || -> Outcome {
         let notes = Notes::start(&[1, 1, 1]).await?;

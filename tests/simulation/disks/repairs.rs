@@ -39,6 +39,7 @@ fn a_voter_with_a_changed_log_repairs_itself_at_its_start_and_then_carries_its_r
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn damage_that_nobody_reads_is_found_and_repaired_while_no_call_fails() {
     run(unread_damage);
 }
@@ -56,6 +57,7 @@ async fn unread_damage() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_only_voter_keeps_its_damaged_files_until_the_loss_is_confirmed_as_the_status_says() {
     run(only_voter);
 }
@@ -142,6 +144,7 @@ fn damage_that_leaves_all_data_whole_does_not_stop_an_only_voter() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_repair_waits_for_a_majority_and_for_room() {
     run(async || {
         let notes = Notes::start(&[3]).await?;
@@ -165,6 +168,7 @@ fn a_repair_waits_for_a_majority_and_for_room() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_second_damage_is_repaired_only_after_a_day() {
     run(second_damage);
 }

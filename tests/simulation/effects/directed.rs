@@ -236,6 +236,7 @@ fn an_effect_in_a_backup_runs_with_its_key_once_it_is_restored() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_answer_that_its_method_refuses_is_named_and_outlasts_a_restore_that_drops_reminders() {
     run(async || {
         let cluster = one_node(with_keys).await?;
@@ -267,6 +268,7 @@ fn an_answer_that_its_method_refuses_is_named_and_outlasts_a_restore_that_drops_
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_effect_may_call_its_own_actor_while_that_moves() {
     run(async || {
         let cluster = TestCluster::start(&[("east", 3)], with_keys).await?;

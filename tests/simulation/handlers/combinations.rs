@@ -22,6 +22,7 @@ fn each_end_of_a_method_follows_the_table_with_a_saved_field() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn each_end_of_a_method_follows_the_table_without_a_saved_field() {
     Simulation::new()
         .replays(0)

@@ -43,6 +43,7 @@ fn a_new_index_fills_itself_without_starting_an_actor() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_rows_of_an_index_that_is_gone_are_deleted() {
     run(async || {
         let cluster = one_node(with_indexes).await?;
@@ -285,6 +286,7 @@ async fn crash() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_update_may_be_cut_short_at_each_step() {
     run(crash);
 }
@@ -325,6 +327,7 @@ async fn fill_under_load() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_fill_does_not_overwrite_the_rows_of_a_newer_save() {
     run(fill_under_load);
 }

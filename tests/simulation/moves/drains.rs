@@ -12,7 +12,9 @@ use crate::planted::is_found;
 
 #[test]
 fn a_node_that_wins_a_lease_as_it_drains_runs_no_actor() {
-    Simulation::new().seeds(2).run(drain_at_a_win);
+    Simulation::new()
+        .seeds(crate::seed_count(2))
+        .run(drain_at_a_win);
 }
 
 #[test]
@@ -61,7 +63,9 @@ async fn drain_at_a_win() -> Outcome {
 
 #[test]
 fn a_drain_waits_for_a_slow_start() {
-    Simulation::new().seeds(2).run(slow_start);
+    Simulation::new()
+        .seeds(crate::seed_count(2))
+        .run(slow_start);
 }
 
 #[test]
@@ -88,7 +92,9 @@ async fn slow_start() -> Outcome {
 
 #[test]
 fn a_node_that_leaves_lets_the_lease_of_a_stuck_actor_expire() {
-    Simulation::new().seeds(2).run(stuck_actor);
+    Simulation::new()
+        .seeds(crate::seed_count(2))
+        .run(stuck_actor);
 }
 
 #[test]

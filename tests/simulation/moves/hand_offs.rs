@@ -16,7 +16,9 @@ use crate::planted::is_found;
 
 #[test]
 fn a_target_that_cannot_read_the_state_is_refused() {
-    Simulation::new().seeds(2).run(unreadable_state);
+    Simulation::new()
+        .seeds(crate::seed_count(2))
+        .run(unreadable_state);
 }
 
 #[test]
@@ -52,7 +54,9 @@ async fn unreadable_state() -> Outcome {
 
 #[test]
 fn a_hand_off_that_was_overtaken_changes_nothing() {
-    Simulation::new().seeds(2).run(late_answer);
+    Simulation::new()
+        .seeds(crate::seed_count(2))
+        .run(late_answer);
 }
 
 #[test]
@@ -90,7 +94,7 @@ async fn late_answer() -> Outcome {
 
 #[test]
 fn the_next_instance_waits_for_a_slow_stop() {
-    Simulation::new().seeds(2).run(slow_stop);
+    Simulation::new().seeds(crate::seed_count(2)).run(slow_stop);
 }
 
 #[test]
@@ -119,7 +123,9 @@ async fn slow_stop() -> Outcome {
 
 #[test]
 fn a_refusal_after_the_stop_is_reported_as_unconfirmed() {
-    Simulation::new().seeds(2).run(late_refusal);
+    Simulation::new()
+        .seeds(crate::seed_count(2))
+        .run(late_refusal);
 }
 
 #[test]
@@ -152,7 +158,9 @@ async fn late_refusal() -> Outcome {
 
 #[test]
 fn a_hand_off_waits_for_a_slow_start() {
-    Simulation::new().seeds(2).run(slow_start);
+    Simulation::new()
+        .seeds(crate::seed_count(2))
+        .run(slow_start);
 }
 
 #[test]
@@ -183,7 +191,9 @@ async fn slow_start() -> Outcome {
 
 #[test]
 fn a_late_notice_of_an_older_holder_changes_nothing() {
-    Simulation::new().seeds(2).run(late_notice);
+    Simulation::new()
+        .seeds(crate::seed_count(2))
+        .run(late_notice);
 }
 
 #[test]

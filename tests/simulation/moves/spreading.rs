@@ -141,6 +141,7 @@ fn a_node_that_starts_no_actor_of_a_shard_sends_it_back_and_takes_it_ever_more_s
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn shards_do_not_spread_while_the_other_regions_recover() {
     Simulation::new().replays(0).run(spreading_in_a_recovery);
 }

@@ -139,6 +139,7 @@ fn a_flooded_singleton_answers_at_its_own_pace() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn retries_do_not_add_to_a_flood() {
     let flood = Flood {
         has_idempotency_keys: true,
@@ -183,19 +184,22 @@ fn finds_a_node_without_admission() {
 #[test]
 fn a_burst_that_fits_its_deadlines_is_answered() {
     // The seed decides the order in which the loads of new keys end.
-    Simulation::new().replays(0).seeds(6).run(async || {
-        let cluster = one_node().await?;
-        for flood in [Flood::KEYS, Flood::SINGLETON] {
-            let call = |number| {
-                let actor = flood.actor(cluster.node("east", 0), number);
-                async move { actor.work(flood.cost).await }
-            };
-            burst(4 * CAPACITY, call).await.assert_all_answered();
-            let slow_burst = arrive(2 * CAPACITY, 4, call).await;
-            slow_burst.await.assert_all_answered();
-        }
-        Ok(())
-    });
+    Simulation::new()
+        .replays(0)
+        .seeds(crate::seed_count(6))
+        .run(async || {
+            let cluster = one_node().await?;
+            for flood in [Flood::KEYS, Flood::SINGLETON] {
+                let call = |number| {
+                    let actor = flood.actor(cluster.node("east", 0), number);
+                    async move { actor.work(flood.cost).await }
+                };
+                burst(4 * CAPACITY, call).await.assert_all_answered();
+                let slow_burst = arrive(2 * CAPACITY, 4, call).await;
+                slow_burst.await.assert_all_answered();
+            }
+            Ok(())
+        });
 }
 
 #[test]

@@ -75,6 +75,7 @@ fn a_key_that_is_rewritten_while_it_is_read_is_of_one_moment() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_backup_and_a_restore_begin_an_actor_again_when_its_holder_is_killed() {
     simulate(async || {
         let world = World::start(

@@ -157,6 +157,7 @@ fn any_member_is_of_the_nearest_region_and_a_call_waits_for_one() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn thousands_of_members_that_come_and_go_leave_the_right_view() {
     simulate(async || {
         let site = TestCluster::start(&[("solo", 2)], |node| node)

@@ -67,6 +67,7 @@ async fn run_on_small_volume(test: impl Fn()) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_full_disk_refuses_saves_after_a_warning_loses_none_and_deletes_make_room() {
     if std::env::var_os(INSIDE).is_none() {
         let test = a_full_disk_refuses_saves_after_a_warning_loses_none_and_deletes_make_room;

@@ -365,6 +365,7 @@ fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn many_reminders_wake_their_actors_after_all_nodes_were_down_and_few_stay_awake() {
     simulate(async || {
         const MANY: usize = 1_300;
@@ -403,6 +404,7 @@ fn many_reminders_wake_their_actors_after_all_nodes_were_down_and_few_stay_awake
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_node_whose_file_names_another_store_leaves_the_name_to_others_and_says_so() {
     const REASON: &str = "with records in regions, because its file has `store = \"postgres\"`";
     let (site, shop) = start(&[("solo", 2)]).await;

@@ -76,7 +76,10 @@ fn a_change_ends_no_lease_while_all_regions_answer() {
         changes += world.changes.sets.len() - 1;
     }
     println!("{changes} changes");
-    assert!(changes > 4, "the operators did not do much");
+    assert!(
+        changes > seeds(QUIET_SEEDS).count() / 10,
+        "the operators did not do much"
+    );
 }
 
 #[test]
@@ -87,6 +90,7 @@ fn settling_without_states_breaks_i13() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn settling_without_scopes_breaks_i1() {
     let seeds = (0..SEARCHED_SEEDS).step_by(7);
     assert_eq!(broken_by(Mutation::CopiesNoScopes, seeds, false), "I1");
@@ -100,12 +104,14 @@ fn a_change_before_the_regions_have_settled_is_found() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_second_region_that_recovers_first_breaks_i20() {
     let broken = broken_by(Mutation::NewRegionRecovers, 0..QUIET_SEEDS, true);
     assert_eq!(broken, "I20");
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn settling_only_by_the_new_majority_leaves_a_cluster_without_holders() {
     let seeds = (1..SEARCHED_SEEDS).step_by(4);
     let broken = broken_by(Mutation::NeedsTheNewMajority, seeds, false);

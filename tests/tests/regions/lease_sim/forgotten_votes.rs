@@ -271,6 +271,7 @@ fn l36_a_version_has_one_content_although_a_region_forgets_its_vote() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_region_that_votes_on_after_it_went_back_breaks_i9() {
     assert!((0..SEEDS).any(|seed| contents(seed, false) > 1));
 }

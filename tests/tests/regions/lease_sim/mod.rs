@@ -45,7 +45,7 @@ fn seeds(usual: u64) -> Range<u64> {
         let (from, to) = text.split_once("..")?;
         Some(from.parse().ok()?..to.parse().ok()?)
     };
-    asked.map_or(0..usual, |text| {
+    asked.map_or(0..tests::seed_count(usual), |text| {
         parse(text).expect("LEASE_SEEDS is FROM..TO")
     })
 }
@@ -116,16 +116,19 @@ fn broken_by(mutation: Mutation) -> Option<&'static str> {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn counting_from_the_answers_arrival_breaks_i1() {
     assert_eq!(broken_by(Mutation::CountsFromArrival), Some("I1"));
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_term_without_the_drift_stretch_breaks_i6() {
     assert_eq!(broken_by(Mutation::NoDriftStretch), Some("I6"));
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_promise_without_evidence_breaks_i6() {
     assert_eq!(broken_by(Mutation::NoEvidence), Some("I6"));
 }
@@ -137,26 +140,31 @@ fn evidence_without_the_renewal_breaks_i6() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn releasing_before_the_stop_breaks_i11() {
     assert_eq!(broken_by(Mutation::ReleasesBeforeStop), Some("I11"));
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_new_leader_that_takes_unknown_apply_times_as_expired_breaks_i6() {
     assert_eq!(broken_by(Mutation::UnknownApplyTimeIsExpired), Some("I6"));
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_start_before_the_state_is_saved_breaks_i13() {
     assert_eq!(broken_by(Mutation::StartsWithoutSaving), Some("I13"));
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_answer_that_counts_for_later_saves_breaks_i13() {
     assert_eq!(broken_by(Mutation::ConfirmsLaterSaves), Some("I13"));
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn versions_that_are_used_again_break_i15() {
     assert_eq!(broken_by(Mutation::RepeatsVersions), Some("I15"));
 }
@@ -168,6 +176,7 @@ fn a_save_that_counts_after_the_lease_has_ended_breaks_i13() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_state_from_too_few_regions_breaks_i13() {
     assert_eq!(broken_by(Mutation::LoadsFromTooFew), Some("I13"));
 }
@@ -194,6 +203,7 @@ fn a_name_with_two_scopes_in_the_files_never_runs_under_both() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_scope_that_is_rewritten_breaks_i1() {
     let broken = (0..SCOPE_CONFLICT_SEEDS).find_map(|seed| {
         run_with(seed, Some(Mutation::ScopeIsRewritten), true, None)

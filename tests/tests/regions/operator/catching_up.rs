@@ -91,6 +91,7 @@ fn growing_to_three_regions_sends_each_record_once_to_each_new_region() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_status_shows_a_region_that_catches_up_until_it_is_whole() {
     simulate(async || {
         let regions = [("east", 1), ("south", 1), ("west", 1)];

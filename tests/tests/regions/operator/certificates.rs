@@ -21,6 +21,7 @@ fn write_private(file: &Path, text: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_former_member_with_a_wrong_secret_says_so_and_joins_only_with_the_right_one() {
     if run_alone(a_former_member_with_a_wrong_secret_says_so_and_joins_only_with_the_right_one) {
         return;

@@ -143,6 +143,7 @@ impl Cart {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 8)]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_main_that_ends_without_leave_does_not_panic() {
     let Some(config) = config(1) else {
         let dir = tempfile::tempdir().expect("a directory");

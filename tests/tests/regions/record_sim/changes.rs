@@ -276,6 +276,7 @@ fn no_walk_loses_or_revives_a_record_while_regions_come_and_go() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn walks_find_regions_that_settle_without_records() {
     let breaks = |seed| {
         walk(seed, Some(Mutation::ImportsNothing))

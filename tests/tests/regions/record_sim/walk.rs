@@ -215,7 +215,7 @@ pub(super) fn seeds(usual: u64) -> Range<u64> {
         Some(from.parse().ok()?..to.parse().ok()?)
     };
     let asked = std::env::var("RECORD_SEEDS");
-    asked.map_or(0..usual, |text| {
+    asked.map_or(0..tests::seed_count(usual), |text| {
         parse(text).expect("RECORD_SEEDS is FROM..TO")
     })
 }

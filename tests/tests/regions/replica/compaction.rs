@@ -18,6 +18,7 @@ async fn large_entries_do_not_fill_the_disk_even_while_a_voter_is_away() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run scenarios"]
 async fn large_entries_do_not_fill_the_disk_even_while_calls_to_a_voter_hang() {
     write_without_a_voter(true).await;
 }

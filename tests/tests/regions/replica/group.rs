@@ -177,6 +177,7 @@ async fn a_node_takes_the_seat_of_a_voter_that_stays_silent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_learner_that_stays_silent_is_removed_and_may_return() {
     let timing = RaftTiming {
         replace_after: Duration::from_secs(2),

@@ -112,6 +112,7 @@ async fn admit(region: &Region, store: &Replica) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run scenarios"]
 async fn records_outlive_the_loss_of_each_disk_in_turn_and_a_restart() {
     let (mut region, mut end) = (region().await, 100);
     save(&region, 1..end).await;

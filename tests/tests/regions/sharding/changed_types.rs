@@ -185,6 +185,7 @@ async fn roll_out_and_back(files: &[String; 2]) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn no_call_fails_and_no_state_changes_in_a_rollout_with_a_rollback() {
     simulate(async || Box::pin(roll_out_and_back(&files())).await);
 }

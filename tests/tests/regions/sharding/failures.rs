@@ -128,6 +128,7 @@ async fn a_stuck_actor_of_a_lost_lease_keeps_no_other_from_ending() {
 
 /// The node runs its actors on the one thread of the test, so no task ends between the two counts.
 #[tokio::test]
+#[ignore = "slow: .ci/run scenarios"]
 async fn ending_the_leases_takes_no_task_for_each_actor() {
     let (regions, counted) = (ThreeRegions::new(3), Arc::new(()));
     let join = |node| shop(&counted)(Cluster::builder(regions.config(node))).join();

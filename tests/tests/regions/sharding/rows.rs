@@ -25,6 +25,7 @@ async fn until_rows(cluster: &TestCluster, name: &'static str, regions: usize, r
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn tables_beyond_the_size_of_a_record_survive_the_loss_of_each_region() {
     simulate(async || {
         let cluster = TestCluster::start(&REGIONS, all_kinds)
@@ -105,6 +106,7 @@ fn rows_that_a_crash_has_left_behind_go_within_a_day() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_region_that_was_away_keeps_no_row_of_a_forgotten_actor() {
     simulate(async || {
         let cluster = TestCluster::start(&REGIONS, only_hall)

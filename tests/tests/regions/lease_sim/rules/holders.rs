@@ -70,6 +70,7 @@ fn l07_a_new_store_generation_ends_all_grants_of_the_region() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn l07_one_renewal_extends_a_thousand_grants_but_not_a_missing_one() {
     let mut scenario = Scenario::new(None);
     let many: Vec<_> = (0..1_000).map(|at| global(&format!("s{at}"))).collect();

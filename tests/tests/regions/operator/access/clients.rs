@@ -95,13 +95,13 @@ async fn a_forbidden_call_with_once_is_denied_through_each_kind_of_ref() {
     let started = cluster.supervisor(JOBS).start("job", ()).await;
     started.expect("it starts");
     let client = site.client("web").await;
-    let lobby = client.singleton(LOBBY);
+    let (lobby, purses) = (client.singleton(LOBBY), client.keyed(PURSES));
     let received = lobby.vault().await.expect("it may call the lobby");
     let received_key = lobby.purse("bob".to_owned()).await.expect("it may too");
     for (kind, other) in [
         ("singleton", client.singleton(VAULT)),
-        ("running key", client.keyed(PURSES).get("ann")),
-        ("new key", client.keyed(PURSES).get("eve")),
+        ("running key", purses.get("ann")),
+        ("new key", purses.get("eve")),
         ("child", client.supervisor(JOBS).get("job")),
         ("received singleton", received),
         ("received key", received_key),

@@ -42,7 +42,16 @@ async fn a_revoked_credential_loses_its_session_and_others_keep_theirs() {
             .contains("is revoked")
     );
     assert_eq!(other.lookup(VAULT).await.unwrap().total().await, Ok(4711));
+}
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run scenarios"]
+async fn the_last_rules_stay_while_the_access_file_has_a_mistake() {
+    let site = Site::new();
+    site.write("access.toml", "revoked = ['operator']");
+    let (_cluster, ()) = tokio::join!(site.start(), site.issue_roles());
+    let session = async |role| connect(&site, "tool", site.tls(role)).await;
+    let other = session("client").await.unwrap();
     for (text, words) in [("revoked = [", "line 1"), ("", "it is empty")] {
         site.write("access.toml", text);
         until("the mistake", async || {
@@ -76,6 +85,7 @@ async fn a_session_ends_with_its_credential() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_client_warns_before_its_credential_expires() {
     if run_alone(a_client_warns_before_its_credential_expires) {
         return;

@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use quorate::FileStore;
 use quorate::prelude::*;
 use quorate_regions::cli::Exit;
-use quorate_regions::{Cluster, JoinError};
+use quorate_regions::testing::TestCluster;
+use quorate_regions::{Cluster, Config, JoinError};
 use tests::authority::Authority;
+use tests::simulate;
 use tests::three_regions::until;
 
 use super::ends::with_authority;
@@ -20,9 +22,9 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn new_data_is_private_and_the_status_warns_while_all_users_can_read_it() {
+async fn new_data_is_private() {
     let site = Site::new();
-    let (cluster, ()) = tokio::join!(site.start(), site.issue_roles());
+    let (_cluster, ()) = tokio::join!(site.start(), site.issue_roles());
     let spec = Purse::spec().store(FileStore::new(site.path("purse")));
     let purse = System::new("alone").spawn(spec).await.expect("it starts");
     assert_eq!(purse.add(1).await, Ok(Ok(1)));
@@ -39,19 +41,30 @@ async fn new_data_is_private_and_the_status_warns_while_all_users_can_read_it() 
     for file in &files {
         assert_eq!(mode(file), 0o600, "{}", file.display());
     }
+}
 
-    let warns = async || {
-        let problems = cluster.status().await.expect("it runs").problems();
-        problems.iter().any(|it| it.contains("run `chmod -R o=`"))
-    };
-    set_permissions(data.join("quorate.redb"), Permissions::from_mode(0o644)).expect("our file");
-    for (mode, is_exposed) in [(0o755, true), (0o750, false)] {
-        set_permissions(&data, Permissions::from_mode(mode)).expect("our folder");
-        until("the status", async || {
-            (warns().await == is_exposed).then_some(())
-        })
-        .await;
-    }
+#[test]
+fn the_status_warns_while_all_users_can_read_the_data() {
+    simulate(async || {
+        let cluster = TestCluster::start(&[("east", 1)], |node| node).await;
+        let cluster = cluster.expect("it starts");
+        let node = cluster.node("east", 0);
+        let config = Config::load(node.config_file()).expect("it is valid");
+        let data = config.node.data_dir;
+        let warns = async || {
+            let problems = node.cluster().status().await.expect("it runs").problems();
+            problems.iter().any(|it| it.contains("run `chmod -R o=`"))
+        };
+        set_permissions(data.join("quorate.redb"), Permissions::from_mode(0o644))
+            .expect("our file");
+        for (mode, is_exposed) in [(0o755, true), (0o750, false)] {
+            set_permissions(&data, Permissions::from_mode(mode)).expect("our folder");
+            until("the status", async || {
+                (warns().await == is_exposed).then_some(())
+            })
+            .await;
+        }
+    });
 }
 
 #[tokio::test]

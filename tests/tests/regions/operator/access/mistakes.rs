@@ -61,6 +61,7 @@ async fn a_revocation_that_would_miss_its_credential_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run scenarios"]
 async fn the_status_warns_of_an_http_certificate_that_ends_soon_or_cannot_be_used() {
     let authority = Authority::generate();
     let site = with_tokens(&authority);
@@ -88,6 +89,7 @@ async fn a_credential_that_has_ended_is_not_taken_for_an_outage() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_node_of_an_unknown_region_is_not_taken_for_a_refusal() {
     let site = Site::plain();
     let _cluster = site.start().await;

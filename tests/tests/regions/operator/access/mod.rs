@@ -98,6 +98,9 @@ impl Site {
             .node("east", "n0")
             .region("east", 1, [address.to_string()])
             .set("regions.east.initial_voters", ["n0"])
+            .set("timings.heartbeat", "50ms")
+            .set("timings.election_min", "150ms")
+            .set("timings.election_max", "250ms")
             .set("node.listen", address.to_string())
             .set("node.data_dir", dir.path().join("data"));
         Self {

@@ -10,6 +10,7 @@ use super::super::quorate;
 use super::{LOBBY, PURSES, Purse, Site, VAULT, is_denied};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_client_keeps_its_names_and_gains_no_other_while_regions_stop() {
     let site = Site::plain();
     let secret = site.write("secret", &generate_secret());

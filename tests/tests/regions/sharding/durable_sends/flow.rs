@@ -89,6 +89,7 @@ fn actors_pay_each_other_and_themselves() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn five_thousand_pipelined_messages_keep_their_order() {
     simulate(async || {
         let [a, b, c] = REGIONS;

@@ -115,6 +115,7 @@ fn a_new_child_or_actor_takes_the_outbox_of_its_key_over_in_order() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn all_kinds_of_senders_deliver_after_moves_and_a_restart_of_all_nodes() {
     simulate(async || {
         let world = World::apart().await;
@@ -268,6 +269,7 @@ fn more_stuck_senders_than_couriers_starve_nobody() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_sender_that_stops_after_each_of_many_calls_keeps_up() {
     simulate(async || {
         let world = World::apart().await;

@@ -109,6 +109,7 @@ async fn a_singleton_that_does_not_yield_keeps_its_lease_and_the_hand_off_and_th
 }
 
 #[tokio::test]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_node_leaves_although_a_key_does_not_yield_and_stops_the_other_keys_in_order() {
     let (events, [blocked, other]) = (Events::default(), neighbours());
     let cluster = TestCluster::start_with(&[("east", 1)], long_leases, program(&events, IMPATIENT));

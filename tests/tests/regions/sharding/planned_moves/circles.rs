@@ -57,6 +57,7 @@ fn a_child_that_was_stopped_for_a_move_starts_again_for_a_handler_that_calls_it(
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn no_call_fails_while_keys_that_call_keys_all_the_time_move() {
     simulate(async || {
         let (nodes, keys) = (TwoNodes::start(PATIENT).await, neighbours::<8>());
