@@ -164,7 +164,7 @@ pub unsafe fn epoll_ctl(
 }
 
 /// Returns whether the runtime with this epoll instance was woken since the last call. Tokio wakes
-/// it for each task that becomes ready, and for each timer that ends before the earlier ones.
+/// it for each task that other code makes ready, and for a new timer that ends before all others.
 pub(super) fn take_wake_up(poller: std::ffi::c_int) -> bool {
     #[cfg(target_os = "linux")]
     {

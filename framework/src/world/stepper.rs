@@ -69,7 +69,7 @@ impl Stepper {
         let runtime = builder.enable_all().build();
         IS_BUILDING.set(false);
         Self {
-            runtime: runtime.expect("the process may open a few more files"),
+            runtime: runtime.expect("cannot open the files of a runtime; raise `ulimit -n`"),
             is_woken: Arc::new(WakeFlag(AtomicBool::new(true))),
             sleep: Cell::new(None),
         }
@@ -114,7 +114,7 @@ impl Stepper {
         }));
         self.sleep.set(SLEEP.take());
         if let Some(sleep) = self.sleep.get() {
-            // The runtime has woken itself, at least to end the step.
+            // Timers that were set in this step have left a wake-up, but the sleep allows for them.
             take_wake_up(sleep.poller);
         }
         output

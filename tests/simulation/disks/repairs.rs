@@ -39,7 +39,6 @@ fn a_voter_with_a_changed_log_repairs_itself_at_its_start_and_then_carries_its_r
 }
 
 #[test]
-#[ignore = "slow: .ci/run scenarios"]
 fn damage_that_nobody_reads_is_found_and_repaired_while_no_call_fails() {
     run(unread_damage);
 }
@@ -57,7 +56,6 @@ async fn unread_damage() -> Outcome {
 }
 
 #[test]
-#[ignore = "slow: .ci/run scenarios"]
 fn an_only_voter_keeps_its_damaged_files_until_the_loss_is_confirmed_as_the_status_says() {
     run(only_voter);
 }

@@ -43,7 +43,6 @@ fn a_new_index_fills_itself_without_starting_an_actor() {
 }
 
 #[test]
-#[ignore = "slow: .ci/run scenarios"]
 fn the_rows_of_an_index_that_is_gone_are_deleted() {
     run(async || {
         let cluster = one_node(with_indexes).await?;

@@ -139,7 +139,6 @@ fn a_flooded_singleton_answers_at_its_own_pace() {
 }
 
 #[test]
-#[ignore = "slow: .ci/run scenarios"]
 fn retries_do_not_add_to_a_flood() {
     let flood = Flood {
         has_idempotency_keys: true,

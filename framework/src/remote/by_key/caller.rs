@@ -150,8 +150,8 @@ impl EarlyRedirector {
             }
             Ok(Err(Failure::Lost(CallError::NodeDown))) | Err(_) => return Err(lost()),
             Ok(Err(Failure::Refused(Refusal::Busy))) => return Ok((None, early)),
-            // The node refuses the early calls as `Gone`. A caller that pauses before its next
-            // attempt would miss the end of each lookup, and try again until its deadline.
+            // The node refuses the early calls as `Gone`. Without the denial, a caller that pauses
+            // between attempts would miss the end of each lookup, and go on until its deadline.
             Ok(Err(Failure::Refused(denied @ Refusal::Denied(_)))) => {
                 drop(early.target.send_replace(Err(denied)));
                 return Err(Unanswered::Refused);

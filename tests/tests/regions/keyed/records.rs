@@ -365,7 +365,6 @@ fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
 }
 
 #[test]
-#[ignore = "slow: .ci/run scenarios"]
 fn many_reminders_wake_their_actors_after_all_nodes_were_down_and_few_stay_awake() {
     simulate(async || {
         const MANY: usize = 1_300;

@@ -25,7 +25,6 @@ async fn until_rows(cluster: &TestCluster, name: &'static str, regions: usize, r
 }
 
 #[test]
-#[ignore = "slow: .ci/run scenarios"]
 fn tables_beyond_the_size_of_a_record_survive_the_loss_of_each_region() {
     simulate(async || {
         let cluster = TestCluster::start(&REGIONS, all_kinds)
