@@ -48,8 +48,9 @@ async fn a_revoked_credential_loses_its_session_and_others_keep_theirs() {
 #[ignore = "slow: .ci/run scenarios"]
 async fn the_last_rules_stay_while_the_access_file_has_a_mistake() {
     let site = Site::new();
+    site.issue_roles().await;
     site.write("access.toml", "revoked = ['operator']");
-    let (_cluster, ()) = tokio::join!(site.start(), site.issue_roles());
+    let _cluster = site.start().await;
     let session = async |role| connect(&site, "tool", site.tls(role)).await;
     let other = session("client").await.unwrap();
     for (text, words) in [("revoked = [", "line 1"), ("", "it is empty")] {
