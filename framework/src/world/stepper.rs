@@ -122,7 +122,10 @@ impl Stepper {
 }
 
 /// Ends the step if its runtime asks for a sleep. `timeout` is in milliseconds, or -1 for none.
-#[cfg(target_os = "linux")]
+#[cfg_attr(
+    not(target_os = "linux"),
+    allow(dead_code, reason = "only Linux has the hooks")
+)]
 pub(super) fn note_wait(poller: c_int, timeout: c_int) {
     SEES_SLEEPS.set(true);
     let until = match u64::try_from(timeout) {
