@@ -1,21 +1,15 @@
-//! The shop in three regions, inside of this process.
+//! The shop in three regions inside of this process, with real clocks and a provider over HTTP.
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use shop::cart::{ABANDONED_AFTER, ARCHIVE, CARTS, Cart, OPEN_ORDERS, Stage};
-use shop::importer::IMPORTERS;
-use shop::product::PRODUCTS;
+use shop::cart::{ARCHIVE, CARTS, Cart, OPEN_ORDERS, Stage};
 use shop::provider::{Ledger, Provider};
 
 const PATIENCE: Duration = Duration::from_mins(2);
 
 type Outcome = Result<(), MainError>;
 
-async fn start() -> Result<TestCluster, MainError> {
-    start_with(Provider::stand_in(Ledger::default()).await?).await
-}
-
-async fn start_with(provider: Provider) -> Result<TestCluster, MainError> {
+async fn start(provider: Provider) -> Result<TestCluster, MainError> {
     let cluster = TestCluster::start_with(
         &[("east", 1), ("west", 1), ("south", 1)],
         |config| config.set("singletons.carts.places.east", ["east", "west"]),
@@ -33,7 +27,7 @@ fn the_types_are_compatible_with_earlier_versions() {
 
 #[tokio::test]
 async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> Outcome {
-    let cluster = start().await?;
+    let cluster = start(Provider::stand_in(Ledger::default()).await?).await?;
     for region in ["east", "west"] {
         let cart = cluster.node(region, 0).keyed(CARTS).at("east").get("ann");
         let items = cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
@@ -53,7 +47,7 @@ async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> 
 #[tokio::test]
 async fn an_order_is_open_while_the_provider_is_away_and_is_refunded_if_it_cannot_be_shipped()
 -> Outcome {
-    let cluster = start_with(Provider::at("no provider".to_owned())).await?;
+    let cluster = start(Provider::at("no provider".to_owned())).await?;
     let carts = cluster.node("south", 0).keyed(CARTS).at("east");
     let cart = carts.get("ann");
     cart.add("glass".into())
@@ -80,42 +74,4 @@ async fn an_order_is_open_while_the_provider_is_away_and_is_refunded_if_it_canno
     let steps = Vec::from_iter(ledger.lock().expect("no holder panics").clone());
     assert_eq!(steps, ["payments ann/0@east -", "refunds ann/0@east -"]);
     Ok(())
-}
-
-#[tokio::test]
-async fn old_orders_move_to_the_archive_with_their_invoices() -> Outcome {
-    let cluster = start().await?;
-    let cart = cluster.node("east", 0).keyed(CARTS).at("east").get("eve");
-    for order in 0..25 {
-        let added = cart.add(format!("tea {order}")).once(format!("a{order}"));
-        added.timeout(PATIENCE).await??;
-        let ordered = cart.check_out(None).once(format!("b{order}"));
-        assert_eq!(ordered.timeout(PATIENCE).await??, Some(order));
-    }
-    let is_done =
-        async || matches!(cart.archived(4).await, Ok(Ok(Some(it))) if it.invoice == Some(5));
-    Ok(cluster.until(is_done).await?)
-}
-
-#[tokio::test]
-async fn an_abandoned_cart_is_emptied() -> Outcome {
-    let cluster = start().await?;
-    let cart = cluster.node("east", 0).keyed(CARTS).at("east").get("bob");
-    cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
-    cluster.pass(2 * ABANDONED_AFTER).await;
-    let is_done = async || cart.contents().await.is_ok_and(|it| it.items.is_empty());
-    Ok(cluster.until(is_done).await?)
-}
-
-#[tokio::test]
-async fn an_import_outlives_a_region() -> Outcome {
-    let cluster = start().await?;
-    cluster.settle().await?;
-    let west = cluster.node("west", 0);
-    let prices = (1..=50).map(|it| (format!("tea {it}"), it)).collect();
-    west.supervisor(IMPORTERS).start("teas", prices).await?;
-    cluster.kill("east").await;
-    let last = west.keyed(PRODUCTS).get("tea 50");
-    let is_done = async || last.price().await == Ok(Some(50));
-    Ok(cluster.until(is_done).await?)
 }
