@@ -35,7 +35,7 @@ pub const PENDING: &str = "pending";
 /// The name that the last save has given that shop.
 pub const RENAMED: &str = "new";
 
-/// The number of saves after which the voter has a snapshot of its log, and a `records.redb`.
+/// So many saves give the voter a snapshot of its log, and a `records.redb`.
 const BUSY_SAVES: usize = 1_000;
 
 /// Returns the configuration of the voter `n0`, or of the node `n1`, which has no records.

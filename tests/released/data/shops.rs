@@ -196,7 +196,7 @@ impl Outside {
         Arc::new(Self { dir, delay, outage })
     }
 
-    /// Begins or ends an outage, in which the feed, every third payment and all answers fail.
+    /// Begins or ends an outage, in which the feed, each third payment and all answers fail.
     pub fn set_outage(&self, outage: bool) {
         self.outage.store(outage, Ordering::Relaxed);
     }

@@ -1,4 +1,4 @@
-//! Runs a node as a process of a program in `src/bin`, and follows its rounds.
+//! Runs a node as a process of `released_bank` or `released_ledger`, and follows its rounds.
 //!
 //! All such clusters have the same addresses, so a test must hold the lock `bank`.
 

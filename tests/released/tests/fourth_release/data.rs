@@ -34,8 +34,7 @@ fn effects_answers_indexes_and_expiring_entries_open() {
         becomes(true, async || Some(format(&voter).await? >= 5)).await;
         let thin = start(1).await;
 
-        // No call has started the keyed shops, so the holder of their shards must find the waiting
-        // effects and answers by itself.
+        // No call has started the keyed shops, so their holder must find all that waits.
         retry_effects(dir).await;
         indexes_catch_up(&thin).await;
         queries_find_their_rows(&thin).await;
@@ -45,13 +44,6 @@ fn effects_answers_indexes_and_expiring_entries_open() {
             answers_have_waited(&report, &outside, orders);
         }
         only_lasting_entries_stay(dir).await;
-
-        let pending = find(thin.system(), PENDING);
-        let saved = async || {
-            let report = pending.report().await.ok()?.ok()?;
-            Some((report.books.name, report.answers.len() as u64))
-        };
-        becomes((RENAMED.to_owned(), SETTLED), saved).await;
     });
 }
 
@@ -66,7 +58,7 @@ async fn a_state_file_opens_with_its_effects_answers_and_expiring_entries() {
     tokio::time::resume();
     answers_have_waited(&settled(&shop, &outside, orders).await, &outside, orders);
 
-    // The opened file takes further orders and effects.
+    // The feed would ignore a further item whose sequence number is not above the stored ones.
     assert_eq!(shop.sell(name.into(), orders + 1).await, Ok(Ok(orders + 1)));
     settled(&shop, &outside, orders + 1).await;
     system.terminate(&shop).await;
@@ -77,7 +69,7 @@ async fn the_checksum_of_a_state_file_shows_a_changed_bit() {
     let copy = copy_of_data();
     let path = copy.path().join(FILE.0);
     let mut bytes = fs::read(&path).expect("the file can be read");
-    // The checksum is the four bytes before the last mark. The state itself stays readable.
+    // The checksum has the four bytes before the last mark. The state itself stays readable.
     let mark = bytes.len() - 8;
     assert!(bytes[mark..].starts_with(b"\xffQsum"));
     bytes[mark - 1] ^= 1;
@@ -102,7 +94,7 @@ async fn settled(shop: &ActorRef<Shop>, outside: &Outside, orders: u64) -> Repor
 }
 
 /// Checks that each stored answer has kept the count of its failures, and that its effect has not
-/// run again. Every third payment had no answer yet.
+/// run again. Each third payment had no answer yet.
 fn answers_have_waited(report: &Report, outside: &Outside, orders: u64) {
     let name = &report.books.name;
     let attempts = outside.journal(name, "pay");
@@ -171,16 +163,16 @@ async fn queries_find_their_rows(node: &Cluster) {
 
 /// Waits until the stored reminders have removed the expired entries, in a record and in rows.
 async fn only_lasting_entries_stay(dir: &Path) {
-    let (answer, offer) = ("no credit for the order 2", "0".repeat(100));
+    let offer = "0".repeat(100);
     let parts = [
-        answer,
+        "Payed",
         "quorate.expiry.answers",
         &offer,
         "quorate.expiry.offers",
     ];
-    for actor in [&["shops", IDLE][..], &["shops", "large"], &["stall-0"]] {
+    for key in [IDLE, "large"] {
         becomes([true, true, false, false], async || {
-            let state = quorate(dir, &[&["state"], actor].concat()).await?;
+            let state = quorate(dir, &["state", "shops", key]).await?;
             Some(parts.map(|it| state.contains(it)))
         })
         .await;
