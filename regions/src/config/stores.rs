@@ -1,8 +1,9 @@
 //! The settings that are newer than version 0.1, such as where records are kept.
 //!
 //! Programs for version 0.1 build [`Config`] and its sections with struct literals, so these
-//! structs can get no field. The settings are therefore attached to the cluster's name, an opaque
-//! value that every configuration has. Only this file knows that.
+//! structs can get no field. The settings are therefore attached to opaque values: the cluster's
+//! name, the node's region, and the name of each region. A program that assigns one field leaves
+//! the copies of the others. Only this file knows that.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -12,7 +13,7 @@ use super::checked::Config;
 use super::read::Section;
 use super::schema::{PostgresConfig, SingletonKeys};
 use super::words::{Failback, StoreKind};
-use crate::id::{PlaceName, RegionName, ResourceName};
+use crate::id::{Attachment, PlaceName, RegionName, ResourceName};
 
 /// The stores of keyed actors and cluster supervisors; see [`postgres`](crate::docs::postgres).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,8 +32,8 @@ pub struct StoresConfig {
 /// The regions of each place of one name, in order of preference.
 pub(super) type PlaceRegions = BTreeMap<PlaceName, Vec<RegionName>>;
 
-/// The values that are attached to the cluster's name.
-#[derive(Clone)]
+/// The values that are attached to the names of a configuration.
+#[derive(Clone, PartialEq)]
 pub(super) struct LaterSettings {
     pub(super) stores: StoresConfig,
     /// `failback_after`, for the names that have this key.
@@ -83,8 +84,7 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
 impl Config {
     /// Returns the section `[postgres]`, and the key `store` of each name.
     ///
-    /// They are kept with `cluster.name`: a program that assigns another name to that field removes
-    /// them. [`Config::builder`] sets both in Rust.
+    /// They have no field. [`Config::builder`] sets both in Rust.
     pub fn stores(&self) -> &StoresConfig {
         &self.later().stores
     }
@@ -165,11 +165,44 @@ impl Config {
         self.paused().iter().any(|it| it == "*" || it == name)
     }
 
+    /// Returns this configuration with one copy of its settings, so that the names of regions which
+    /// a running node gives out cannot carry them into another configuration.
+    ///
+    /// # Errors
+    ///
+    /// The program has combined fields of configurations whose settings differ.
+    pub(crate) fn with_agreed_settings(mut self) -> Result<Self, &'static str> {
+        let later = self.later().clone();
+        if self.copies().any(|it| *it != later) {
+            return Err(
+                "it has fields of two configurations that differ in a key without a field, such as cluster.access_file or node.weight; set the keys with `Config::builder` or with variables instead",
+            );
+        }
+        self.cluster.name.1.set(later);
+        self.attach_to_regions(&Attachment::default());
+        Ok(self)
+    }
+
     pub(super) fn later(&self) -> &LaterSettings {
-        self.cluster.name.1.get().unwrap_or(&UNSET)
+        self.copies().next().unwrap_or(&UNSET)
     }
 
     pub(super) fn set_later(&mut self, later: LaterSettings) {
         self.cluster.name.1.set(later);
+        self.attach_to_regions(&self.cluster.name.1.clone());
+    }
+
+    fn copies(&self) -> impl Iterator<Item = &LaterSettings> {
+        let of_regions = self.regions.keys().map(|it| &it.1);
+        let all = [&self.cluster.name.1, &self.node.region.1].into_iter();
+        all.chain(of_regions).filter_map(Attachment::get)
+    }
+
+    fn attach_to_regions(&mut self, attachment: &Attachment) {
+        self.node.region.1 = attachment.clone();
+        for (mut name, region) in std::mem::take(&mut self.regions) {
+            name.1 = attachment.clone();
+            self.regions.insert(name, region);
+        }
     }
 }

@@ -116,7 +116,7 @@ name_type!(
 );
 name_type!(
     /// Name of a region, as in `[regions.us-east]`.
-    RegionName, is_label_inner, LABEL_RULE
+    RegionName, is_label_inner, LABEL_RULE, Attachment
 );
 name_type!(
     /// Name of a node, unique in its region.

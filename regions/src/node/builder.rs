@@ -347,6 +347,7 @@ impl ClusterBuilder {
             schemas,
             ..
         } = self;
+        let config = config.with_agreed_settings().map_err(JoinError::Config)?;
         indexes.check()?;
         let schemas = SchemaFile::parse(&schemas.unwrap_or_default())
             .map_err(|error| JoinError::Schemas(error.to_string()))?;
