@@ -7,6 +7,7 @@ use crate::actor::durable::{InvalidPosition, ReadError};
 use crate::actor::request::{CallError, CastError, HandlerError};
 use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
+use crate::runtime::private_text::{Privacy, PrivateText, format_error};
 use crate::storage::SaveError;
 use crate::subscription::SubscriptionError;
 use crate::supervision::UncleanExit;
@@ -49,7 +50,8 @@ impl fmt::Display for Error {
             Self::Read(error) => error.fmt(f),
             Self::Stream(error) => error.fmt(f),
             Self::Subscription(error) => error.fmt(f),
-            Self::Cast(text) | Self::Remote(text) => f.write_str(text),
+            Self::Cast(text) => f.write_str(text),
+            Self::Remote(text) => write!(f, "{}", PrivateText(text)),
             Self::SelfWait => f.write_str(
                 "the shutdown has begun, but a handler cannot wait for the end of its own system: \
                  return from the handler, and wait for the shutdown in `main`",
@@ -135,7 +137,9 @@ from_remote!(BindError, ServeError, ConnectError, LookupError);
 impl<E: std::error::Error + 'static> From<E> for HandlerError {
     fn from(error: E) -> Self {
         let any: &dyn std::any::Any = &error;
+        let (text, privacy) = format_error(&error);
         let status = match (any.downcast_ref(), any.downcast_ref()) {
+            _ if privacy == Privacy::Panic => 500,
             (Some(CallError::KeyTooLong), _) => 400,
             (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
             (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)
@@ -150,6 +154,9 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
                 _ => 503,
             },
         };
-        Self::new(status, error.to_string())
+        match privacy {
+            Privacy::Public => Self::new(status, text),
+            Privacy::Private | Privacy::Panic => Self::private(status, &text),
+        }
     }
 }

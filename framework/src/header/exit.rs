@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::runtime::private_text::{Privacy, PrivateText};
+
 /// Why an incarnation of an actor ended. Supervisors, monitors, links and callers get it.
 ///
 /// [`Normal`](Self::Normal), [`Shutdown`](Self::Shutdown) and [`ShutdownWith`](Self::ShutdownWith)
@@ -89,8 +91,11 @@ impl fmt::Display for ExitReason {
             Self::Shutdown => f.write_str("was shut down"),
             Self::ShutdownWith(why) => write!(f, "was shut down: {why}"),
             Self::Killed => f.write_str("was killed"),
-            Self::Panic { message, location } => write!(f, "panicked at {location}: {message}"),
-            Self::Error(text) => write!(f, "failed: {text}"),
+            Self::Panic { message, location } => {
+                Privacy::Panic.note();
+                write!(f, "panicked at {location}: {message}")
+            }
+            Self::Error(text) => write!(f, "failed: {}", PrivateText(text)),
             Self::LeaseExpired => f.write_str("lost its lease"),
             Self::Stuck { handler } => write!(f, "is stuck in `{handler}`"),
             Self::NodeDown => f.write_str("is out of reach: its node is down"),

@@ -118,6 +118,9 @@ pub use crate::runtime::lock::{Mutex, RwLock};
 pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work};
 pub use crate::runtime::private_files::{create_private_dirs, private_file};
 
+// The texts of errors.
+pub use crate::runtime::private_text::PrivateText;
+
 // Deliberate faults.
 #[cfg(feature = "mutations")]
 pub use crate::mutations::ActorMutation;

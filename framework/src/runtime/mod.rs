@@ -12,6 +12,7 @@
 //! planted    deliberate faults, for the tests of this workspace
 //! memory     free lists for messages, calls and handlers
 //! private_files             files and folders that only their user can read
+//! private_text              the parts of errors that are only for operators
 //! panics, stopwatch, sync   panics as values; cheap deadlines; atomics that loom can replace
 //! ```
 
@@ -26,6 +27,7 @@ pub(crate) mod oneshot;
 pub(crate) mod panics;
 pub(crate) mod planted;
 pub(crate) mod private_files;
+pub(crate) mod private_text;
 pub(crate) mod scheduler;
 pub(crate) mod stopwatch;
 pub(crate) mod sync;

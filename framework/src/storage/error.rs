@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::runtime::private_text::PrivateText;
+
 /// Reason why a save has failed. It can be a reply, also to another node.
 #[quorate::message]
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +41,7 @@ impl fmt::Display for SaveError {
                 )
             }
             Self::Full => f.write_str("the save has failed: the store is full"),
-            Self::Failed(why) => write!(f, "the save has failed: {why}"),
+            Self::Failed(why) => write!(f, "the save has failed: {}", PrivateText(why)),
         }
     }
 }

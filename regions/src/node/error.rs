@@ -3,6 +3,7 @@
 use std::fmt;
 use std::io;
 
+use quorate::host::PrivateText;
 use quorate::remote::{BindError, LookupError};
 
 use crate::certificates::CertificatesError;
@@ -19,18 +20,24 @@ pub enum ClientError {
     Certificates(CertificatesError),
     /// No node answered. The text has the reason of each.
     NoNode(String),
-    /// The credential is revoked, has expired or has no role. The text has the reason.
+    /// The credential is revoked, has expired, has no role, or is from another secret. The text has
+    /// the reason.
     Refused(String),
 }
 
 impl fmt::Display for ClientError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Certificates(error) => error.fmt(f),
-            Self::NoNode(reasons) => write!(f, "no node of the cluster answers: {reasons}"),
+            Self::Certificates(error) => PrivateText(error).fmt(f),
+            Self::NoNode(reasons) => write!(
+                f,
+                "no node of the cluster answers: {}",
+                PrivateText(reasons)
+            ),
             Self::Refused(why) => write!(
                 f,
-                "the cluster refuses the credential: {why}; get a new one"
+                "the cluster refuses the credential: {}; get a new one",
+                PrivateText(why)
             ),
         }
     }
@@ -70,7 +77,7 @@ impl fmt::Display for FindError {
                 "no live node {node} is known; `Cluster::members` lists those that are"
             ),
             Self::Unreachable { node, reason } => {
-                write!(f, "cannot reach the node {node}: {reason}")
+                write!(f, "cannot reach the node {node}: {}", PrivateText(reason))
             }
             Self::Lookup(error) => error.fmt(f),
         }

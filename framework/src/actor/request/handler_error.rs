@@ -3,19 +3,28 @@
 use std::any::Any;
 use std::error::Error;
 use std::fmt;
+#[cfg(feature = "axum")]
+use std::hash::{BuildHasher as _, RandomState};
 
 use crate::actor::durable::ReadError;
+use crate::runtime::private_text::PrivateText;
 use crate::storage::SaveError;
 
 /// The pause that a refused client is asked to make.
 #[cfg(feature = "axum")]
 const RETRY_AFTER_SECONDS: u16 = 1;
+/// The invisible first character of a text that no HTTP answer may have. A further field would
+/// change the shape of this reply.
+const PRIVATE: char = '\u{2063}';
 
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
 ///
 /// `?` makes one of each error. So a method that both saves and calls needs no error type of its
 /// own. With the feature `axum`, a route can return it too. Like `anyhow::Error`, it does not
 /// implement [`Error`] itself.
+///
+/// An answer of HTTP never has the text of a panic or of a failed actor, and no path, address or
+/// text of a database from Quorate's errors. It has an id instead, under which the log has the text.
 ///
 /// | Error | Status |
 /// | --- | --- |
@@ -26,7 +35,7 @@ const RETRY_AFTER_SECONDS: u16 = 1;
 /// | [`CallError::TooLong`], [`SaveError::TooLarge`] | 413 |
 /// | [`CallError::KeyReused`] | 422 |
 /// | [`CallError::TooManyKeys`] | 429 |
-/// | [`ReadError::Unreadable`] | 500 |
+/// | a panic, [`ReadError::Unreadable`] | 500 |
 /// | [`CallError::Busy`] | 503, with `Retry-After: 1` |
 /// | any other | 503 |
 ///
@@ -71,17 +80,22 @@ impl HandlerError {
     pub fn status(&self) -> u16 {
         self.status
     }
+
+    /// Creates an error whose text is only for operators.
+    pub(crate) fn private(status: u16, text: &str) -> Self {
+        Self::new(status, format!("{PRIVATE}{text}"))
+    }
 }
 
 impl From<HandlerError> for Box<dyn Error + Send + Sync> {
     fn from(error: HandlerError) -> Self {
-        error.text.into()
+        error.to_string().into()
     }
 }
 
 impl From<HandlerError> for Box<dyn Error> {
     fn from(error: HandlerError) -> Self {
-        error.text.into()
+        error.to_string().into()
     }
 }
 
@@ -90,7 +104,14 @@ impl axum_core::response::IntoResponse for HandlerError {
     fn into_response(self) -> axum_core::response::Response {
         let status = http::StatusCode::from_u16(self.status);
         let status = status.unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR);
-        // The text tells the error, because a further field would change the shape of this reply.
+        if self.text.starts_with(PRIVATE) {
+            let id = format!("{:016x}", RandomState::new().hash_one(()));
+            let error = self.to_string();
+            tracing::error!(id, error, "a request of HTTP has failed");
+            let text =
+                format!("the request has failed; the server's log has the reason under {id}");
+            return (status, text).into_response();
+        }
         let is_busy = self.text == super::CallError::Busy.to_string();
         let mut response = (status, self.text).into_response();
         if is_busy {
@@ -102,7 +123,10 @@ impl axum_core::response::IntoResponse for HandlerError {
 
 impl fmt::Display for HandlerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+        match self.text.strip_prefix(PRIVATE) {
+            Some(text) => write!(f, "{}", PrivateText(text)),
+            None => f.write_str(&self.text),
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use quorate::CallError;
+use quorate::host::PrivateText;
 
 const OLD_RELEASE: &str =
     "the node that holds the shard has an older release of Quorate; finish the upgrade first";
@@ -31,9 +32,10 @@ impl fmt::Display for ReadError {
             Self::UnknownType => f.write_str(
                 "the saved state has another type than this program's; `#[saved(from = OldState)]` reads older types",
             ),
-            Self::Damaged(why) => write!(f, "the saved state is damaged: {why}"),
+            Self::Damaged(why) => write!(f, "the saved state is damaged: {}", PrivateText(why)),
             Self::OldRelease => f.write_str(OLD_RELEASE),
-            Self::Store(why) | Self::Denied(why) => f.write_str(why),
+            Self::Store(why) => write!(f, "{}", PrivateText(why)),
+            Self::Denied(why) => f.write_str(why),
             Self::Unreachable(error) => write!(f, "no holder of the shard has answered; try again: {error}"),
         }
     }
@@ -68,7 +70,8 @@ impl fmt::Display for ForgetError {
                 "an actor cannot wait for its own end; use `cx.forget()` to delete its state",
             ),
             Self::OldRelease => write!(f, "the key was not deleted: {OLD_RELEASE}"),
-            Self::Store(why) | Self::Denied(why) => write!(f, "the key was not deleted: {why}"),
+            Self::Store(why) => write!(f, "the key was not deleted: {}", PrivateText(why)),
+            Self::Denied(why) => write!(f, "the key was not deleted: {why}"),
             Self::InDoubt(error) => write!(
                 f,
                 "nobody knows whether the key was deleted; forget it again: {error}"

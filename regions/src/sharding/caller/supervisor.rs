@@ -4,6 +4,7 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use futures_util::future::join_all;
+use quorate::host::PrivateText;
 use quorate::message::Storable;
 use quorate::{Actor, ActorRef, CallError, ExitReason, SaveError, StoredState};
 
@@ -293,7 +294,7 @@ impl<A: Actor> fmt::Display for StartChildError<A> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::AlreadyStarted(_) => f.write_str("there is a child with this id"),
-            Self::Failed(why) => write!(f, "the child did not start: {why}"),
+            Self::Failed(why) => write!(f, "the child did not start: {}", PrivateText(why)),
             Self::NotSaved(error) => write!(f, "the child did not start: {error}"),
             Self::InDoubt(error) => write!(
                 f,

@@ -1,10 +1,11 @@
-//! The cluster as a whole: its events, its groups, the distance between its regions, and the
-//! cluster that users start in their tests.
+//! The cluster as a whole: its events, its groups, the distance between its regions, the errors
+//! that a service passes on, and the cluster that users start in their tests.
 
 pub(crate) mod config_file;
 pub mod distance;
 pub mod events;
 pub mod groups;
+mod http_answers;
 pub mod test_cluster;
 
 /// The compiler checks this against all conversions of the crates, also the private ones.

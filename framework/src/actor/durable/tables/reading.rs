@@ -15,6 +15,7 @@ use crate::actor::durable::saving::no_store;
 use crate::actor::system::System;
 use crate::actor::turn::TurnRecord;
 use crate::message::{Body, Storable};
+use crate::runtime::private_text::PrivateText;
 use crate::storage::sealed::Encode;
 use crate::storage::{
     ActorEntries, ClockReading, PAGE_ROWS_MAX, RowRange, SaveError, SpaceId, StateStore,
@@ -323,8 +324,8 @@ fn unavailable(error: SaveError) -> ReadError {
 impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unavailable(why) => write!(f, "the table was not read: {why}"),
-            Self::Unreadable(why) => f.write_str(why),
+            Self::Unavailable(why) => write!(f, "the table was not read: {}", PrivateText(why)),
+            Self::Unreadable(why) => write!(f, "{}", PrivateText(why)),
         }
     }
 }

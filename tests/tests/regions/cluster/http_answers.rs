@@ -1,0 +1,128 @@
+//! The answer of a route has the program's own texts, and none that is meant for operators.
+
+use std::error::Error;
+use std::{fmt, io};
+
+use axum::response::IntoResponse as _;
+use quorate::prelude::*;
+use quorate::remote::ConnectError;
+use quorate::{FileStore, HandlerError, MemoryStore, StartError, StreamError};
+use quorate_regions::{ClientError, FindError, ForgetError, StartChildError};
+use tests::log_capture::LogCapture;
+use tests::test_process::run_alone;
+use tracing::Level;
+
+const DETAIL: &str = "/var/lib/shop";
+
+#[actor]
+#[derive(Default)]
+struct Till(#[saved] u64);
+
+#[actor(name = "tests::answers::Till")]
+impl Till {
+    pub async fn add(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<(), HandlerError> {
+        assert!(cents > 0, "no cents in {DETAIL}");
+        self.0 += cents;
+        Ok(cx.save(&self.0).await?)
+    }
+}
+
+/// An error of a program, whose text includes that of another error.
+#[derive(Debug)]
+struct CheckoutError(CallError);
+
+impl fmt::Display for CheckoutError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "no checkout: {}", self.0)
+    }
+}
+
+impl Error for CheckoutError {}
+
+async fn answer(error: impl Into<HandlerError>) -> (u16, String) {
+    let (head, body) = error.into().into_response().into_parts();
+    let body = axum::body::to_bytes(body, 4096).await.expect("a text");
+    (head.status.as_u16(), String::from_utf8_lossy(&body).into())
+}
+
+#[test]
+fn a_panic_is_answered_with_500_and_an_id_under_which_the_log_has_its_text() {
+    if run_alone(a_panic_is_answered_with_500_and_an_id_under_which_the_log_has_its_text) {
+        return;
+    }
+    let log = LogCapture::install_for_all_threads(Level::ERROR);
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    runtime.block_on(async {
+        let system = System::new("shop");
+        let spec = Till::spec().store(MemoryStore::default());
+        let till = system.spawn(spec).await.expect("it starts");
+        let error = till.add(0).await.expect_err("it panics");
+        for error in [error.clone().into(), CheckoutError(error).into()] {
+            let error: HandlerError = error;
+            assert!(error.to_string().contains(DETAIL), "{error}");
+            let (status, text) = answer(error).await;
+            assert!(!text.contains(DETAIL) && !text.contains(".rs"), "{text}");
+            assert_eq!(status, 500);
+            let id = text.rsplit(' ').next().expect("a word");
+            let has_reason = |line: &String| line.contains(id) && line.contains(DETAIL);
+            assert!(log.take().iter().any(has_reason), "{text}");
+        }
+    });
+}
+
+#[tokio::test]
+async fn the_failure_of_a_store_stays_hidden_when_a_method_replies_with_it() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let spec = Till::spec().store(FileStore::new(dir.path().join("till")));
+    let system = System::new("shop");
+    let till = system.spawn(spec).await.expect("it starts");
+    std::fs::remove_dir_all(dir.path()).expect("our folder");
+    std::fs::write(dir.path(), "").expect("a file in its place");
+    let error = till.add(1).await.expect("a reply").expect_err("it fails");
+    std::fs::remove_file(dir.path()).expect("our file");
+    assert!(error.to_string().contains("os error"), "{error}");
+    let (status, text) = answer(error).await;
+    assert!(status == 503 && !text.contains("os error"), "{text}");
+}
+
+#[tokio::test]
+async fn no_answer_has_a_path_an_address_or_the_text_of_a_database() {
+    let (why, addr) = (|| DETAIL.to_owned(), ([10, 1, 2, 3], 7400).into());
+    let failed = || ExitReason::Error(DETAIL.into());
+    let (node, reason) = ("east/a".to_owned(), why());
+    let errors: [HandlerError; 15] = [
+        SaveError::Failed(why()).into(),
+        CallError::NotSaved(SaveError::Failed(why())).into(),
+        CallError::Exited(failed()).into(),
+        StartError::Failed(failed()).into(),
+        StreamError::Interrupted(failed()).into(),
+        quorate::ReadError::Unavailable(why()).into(),
+        quorate::ReadError::Unreadable(why()).into(),
+        ConnectError::Timeout { addr }.into(),
+        quorate::Error::from(ConnectError::Timeout { addr }).into(),
+        quorate_regions::ReadError::Store(why()).into(),
+        quorate_regions::ReadError::Damaged(why()).into(),
+        ForgetError::Store(why()).into(),
+        StartChildError::<Till>::Failed(why()).into(),
+        ClientError::NoNode(why()).into(),
+        FindError::Unreachable { node, reason }.into(),
+    ];
+    let has_detail = |text: &str| text.contains(DETAIL) || text.contains("10.1.2.3");
+    for error in errors {
+        assert!(has_detail(&error.to_string()), "{error}");
+        let (_, text) = answer(error).await;
+        assert!(!has_detail(&text), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn the_texts_of_a_program_stay() {
+    // An earlier text for operators must not count against the next error.
+    drop(SaveError::Failed(DETAIL.to_owned()).to_string());
+    let own = io::Error::other("sold out");
+    assert_eq!(answer(own).await, (503, "sold out".to_owned()));
+    let own = HandlerError::new(404, "no cart");
+    assert_eq!(answer(own).await, (404, "no cart".to_owned()));
+    let (_, text) = answer(CheckoutError(CallError::Timeout)).await;
+    assert_eq!(text, "no checkout: no reply within the deadline");
+}
