@@ -41,8 +41,17 @@ struct CertificateEntry {
 }
 
 impl AccessFile {
+    /// Returns whether a text is empty, as a file is while it is rewritten and after a write to a
+    /// full disk. Such a file may have lost revocations.
+    pub(super) fn is_blank(text: &str) -> bool {
+        text.trim_start_matches('\u{feff}').trim().is_empty()
+    }
+
     /// Reads the text of a file. The error is one line, which names the first mistake.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        if Self::is_blank(text) {
+            return Err("it is empty; restore it, or write `revoked = []` to have no rules".into());
+        }
         let written: Written = toml::from_str(text).map_err(|error| {
             let start = error.span().map_or(0, |it| it.start);
             let line = text.bytes().take(start).filter(|it| *it == b'\n').count() + 1;

@@ -1,5 +1,6 @@
 //! [`LoadedToken`]: an HTTP token, as it is read from its file.
 
+use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
@@ -34,38 +35,57 @@ impl LoadedToken {
 
     /// Reads the tokens of the access file at `path`, and adds a problem for each that it refuses.
     /// Two tokens with one value are both refused, because their owners could not be told apart.
+    ///
+    /// A token keeps its `last` value while its file exists and cannot be read, as when the process
+    /// has no file descriptor left.
     pub(crate) fn read_all(
         file: &AccessFile,
         path: &Path,
+        last: &[Self],
         problems: &mut Vec<String>,
     ) -> Vec<Self> {
-        let mut refuse = |name: &str, why: String| {
-            problems.push(format!("the token `{name}` is not accepted: {why}"));
-        };
+        let refusal =
+            |name: &str, why: String| format!("the token `{name}` is not accepted: {why}");
         let mut all = Vec::new();
         for (name, entry) in file.tokens.iter().filter(|it| !file.has_revoked(it.0)) {
             let path = path.parent().unwrap_or(path).join(&entry.file);
-            match read(&path) {
-                Ok(token) => all.push(Self::new(name, entry.role, &token)),
-                Err(why) => refuse(name, format!("{}: {why}", path.display())),
+            let (text, role) = (std::fs::read_to_string(&path), entry.role);
+            let is_unread = text
+                .as_ref()
+                .is_err_and(|it| it.kind() != io::ErrorKind::NotFound);
+            let kept = last.iter().find(|it| is_unread && it.name == *name);
+            let token = (text.map_err(|error| error.to_string())).and_then(|it| check(&path, &it));
+            match (
+                token.map_err(|why| format!("{}: {why}", path.display())),
+                kept,
+            ) {
+                (Ok(token), _) => all.push(Self::new(name, role, &token)),
+                (Err(why), None) => problems.push(refusal(name, why)),
+                (Err(why), Some(kept)) => {
+                    problems.push(format!("the token `{name}` keeps its last value: {why}"));
+                    all.push(Self {
+                        role,
+                        ..kept.clone()
+                    });
+                }
             }
         }
         let mut unique = Vec::new();
         for token in &all {
             match (all.iter()).find(|it| it.digest == token.digest && it.name != token.name) {
                 None => unique.push(token.clone()),
-                Some(Self { name, .. }) => refuse(
+                Some(Self { name, .. }) => problems.push(refusal(
                     &token.name,
                     format!("`{name}` has the same value; give each a value of its own"),
-                ),
+                )),
             }
         }
         unique
     }
 }
 
-fn read(path: &Path) -> Result<String, String> {
-    let text = std::fs::read_to_string(path).map_err(|error| error.to_string())?;
+/// Returns the token in the text of a file, or the reason why it is not safe.
+fn check(path: &Path, text: &str) -> Result<String, String> {
     let token = text.trim_start_matches('\u{feff}').trim();
     if (path.metadata()).is_ok_and(|it| it.permissions().mode() & 0o007 != 0) {
         return Err("all users of this machine can read it; run `chmod o=` on it".to_owned());

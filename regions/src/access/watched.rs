@@ -30,6 +30,8 @@ pub(crate) struct WatchedAccess {
 #[derive(Clone, Default, PartialEq)]
 struct LoadedAccess {
     file: Option<Arc<AccessFile>>,
+    /// Whether the file was empty at the start, and has had no rules since.
+    serves_only_nodes: bool,
     tokens: Vec<LoadedToken>,
     /// The token of `[admin]`.
     own_token: Option<LoadedToken>,
@@ -71,6 +73,11 @@ impl WatchedAccess {
         self.loaded.borrow().file.clone()
     }
 
+    /// Returns whether all credentials are refused, because the node does not know its rules.
+    pub(crate) fn serves_only_nodes(&self) -> bool {
+        self.loaded.borrow().serves_only_nodes
+    }
+
     /// Returns the name and the role of an HTTP token.
     #[cfg(feature = "admin")]
     pub(crate) fn token(&self, given: &[u8]) -> Option<(String, AccessRole)> {
@@ -78,7 +85,7 @@ impl WatchedAccess {
         let mut tokens = loaded.tokens.iter().chain(&loaded.own_token);
         let is_revoked = |name| loaded.file.as_ref().is_some_and(|it| it.has_revoked(name));
         let found = tokens.find(|it| it.digest == given && !is_revoked(&it.name))?;
-        Some((found.name.clone(), found.role))
+        (!loaded.serves_only_nodes).then(|| (found.name.clone(), found.role))
     }
 
     /// Returns a sentence for each file that cannot be used.
@@ -180,33 +187,29 @@ impl AccessPaths {
             return next;
         };
         let text = std::fs::read_to_string(path).map_err(|error| error.to_string());
-        // A file is empty while it is rewritten, and after a write to a full disk.
-        let had_rules = last
-            .file
-            .as_deref()
-            .is_some_and(|it| *it != AccessFile::default());
-        let parse = |text: String| match text.as_str() {
-            "" if had_rules => {
-                Err("it is empty; to end all rules, write `revoked = []`".to_owned())
-            }
-            text => AccessFile::parse(text),
-        };
-        next.file = match text.and_then(parse) {
+        let is_blank = text.as_deref().is_ok_and(AccessFile::is_blank);
+        next.file = match text.and_then(|it| AccessFile::parse(&it)) {
             Ok(file) => Some(Arc::new(file)),
             Err(why) => {
-                let stays = last
-                    .file
-                    .as_ref()
-                    .map_or("", |_| ", so its last rules stay");
-                let problem = format!("the access file cannot be used{stays}: {}", path.display());
+                next.serves_only_nodes =
+                    last.serves_only_nodes || (is_blank && last.file.is_none());
+                let (result, file) = match last.file {
+                    _ if next.serves_only_nodes => (
+                        ", so this node serves only other nodes",
+                        Some(Arc::default()),
+                    ),
+                    Some(file) => (", so its last rules stay", Some(file)),
+                    None => ("", None),
+                };
+                let problem = format!("the access file cannot be used{result}: {}", path.display());
                 next.problems.push(format!("{problem}: {why}"));
-                last.file
+                file
             }
         };
         let Some(file) = &next.file else {
             return next;
         };
-        next.tokens = LoadedToken::read_all(file, path, &mut next.problems);
+        next.tokens = LoadedToken::read_all(file, path, &last.tokens, &mut next.problems);
         next.problems.extend(file.doubts());
         next
     }

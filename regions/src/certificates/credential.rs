@@ -12,6 +12,10 @@ use crate::id::ClusterName;
 
 const CREDENTIAL_END: &str = ".quorate-credential.internal";
 const ACTOR_END: &str = ".quorate-actor.internal";
+/// The longest name of an actor whose DNS name has at most 253 bytes. A node would not see a longer
+/// one, and would take a client without further names for an unlimited one.
+#[cfg(feature = "cli")]
+pub(crate) const ACTOR_NAME_BYTES_MAX: usize = 113;
 
 /// Returns the DNS names of a credential. Names of actors are written in hex, because they may have
 /// dots and capitals.

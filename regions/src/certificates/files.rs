@@ -78,11 +78,15 @@ impl std::error::Error for CertificatesError {
 }
 
 /// The task that watches the files. It ends when this is dropped.
-pub(super) struct WatchedFiles(AbortHandle);
+pub(super) struct WatchedFiles {
+    task: AbortHandle,
+    /// Whether the process has started with a credential from `quorate issue`.
+    pub(super) is_issued: bool,
+}
 
 impl Drop for WatchedFiles {
     fn drop(&mut self) {
-        self.0.abort();
+        self.task.abort();
     }
 }
 
@@ -114,8 +118,9 @@ pub(super) async fn load(
 ) -> Result<(Tls, WatchedFiles), CertificatesError> {
     let contents = Contents::read(&config).await?;
     let tls = contents.certificates(&name, Tls::new)?;
-    let watch = tokio::spawn(erased(watch(config, name, contents, tls.clone())));
-    Ok((tls, WatchedFiles(watch.abort_handle())))
+    let is_issued = matches!(&contents, Contents::Secret(_, text) if text.contains(KEY_END));
+    let task = tokio::spawn(erased(watch(config, name, contents, tls.clone()))).abort_handle();
+    Ok((tls, WatchedFiles { task, is_issued }))
 }
 
 /// Replaces the certificates when the contents of the files change. Reports each failure once, and

@@ -24,6 +24,8 @@ use crate::config::TlsConfig;
 use crate::id::{ClusterName, MemberName};
 use crate::rpc::KnownRegions;
 
+#[cfg(feature = "cli")]
+pub(crate) use credential::ACTOR_NAME_BYTES_MAX;
 pub(crate) use expiry::expiry_problem;
 pub use files::CertificatesError;
 use files::WatchedFiles;
@@ -63,6 +65,11 @@ impl Credentials {
 
     pub(super) fn tls(&self) -> Option<Tls> {
         self.tls.as_ref().map(|(tls, _)| tls.clone())
+    }
+
+    /// Returns whether the certificate is a credential from `quorate issue`.
+    pub(super) fn is_issued(&self) -> bool {
+        self.tls.as_ref().is_some_and(|(_, files)| files.is_issued)
     }
 
     pub(super) fn listen(&self, options: ListenOptions) -> ListenOptions {

@@ -147,6 +147,11 @@ impl Peers {
             // The owner of a node's certificate could also join as that node.
             (None, _) => (first, Some(RoleGrant::of(AccessRole::Operator))),
         };
+        if self.access.serves_only_nodes() && !self.is_of_node(peer) {
+            // The credential may be sound, so a client must go on to other nodes.
+            let why = "this node serves only other nodes, because its access file is empty";
+            return (name, Err(why.to_owned()));
+        }
         let has_ended = |end: SystemTime| end <= wall_clock::now();
         let grant = match grant {
             _ if self.has_revoked(peer) => Err("is revoked"),

@@ -5,6 +5,10 @@ use crate::config::{Config, SingletonScope, SurvivalGoal};
 use crate::terminal::Printer;
 
 pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
+    let access = match rights::read_file(config) {
+        Ok(access) => access,
+        Err(mistake) => return printer.fail(mistake),
+    };
     let name = &config.cluster.name;
     printer.good(format_args!("The file of cluster {name} has no mistake."));
     let rows: Vec<_> = config
@@ -36,12 +40,12 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
         "After a loss, a singleton is away for at most {} s.",
         config.fail_over_max().as_secs_f64()
     ));
-    let exit = rights::check(config, printer);
+    rights::check(config, access, printer);
     warn_of_default_homes(config, printer);
     if config.tls.is_some() && config.cluster.form {
         printer.line("Warning: once the cluster has formed, set `form = false` in [cluster], so that nodes with empty disks never form a second one.");
     }
-    exit
+    Exit::Well
 }
 
 /// Names each section that leaves the region of a singleton to the alphabet.

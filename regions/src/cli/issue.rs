@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate::host::private_file;
 
 use crate::access::{AccessFile, AccessRole, RoleGrant};
-use crate::certificates::issue_credential;
+use crate::certificates::{ACTOR_NAME_BYTES_MAX, issue_credential};
 use crate::config::{Config, NodeName, ResourceName, TlsConfig};
 use crate::os::wall_clock;
 
@@ -82,6 +82,11 @@ pub(super) async fn issue(config: &Config, it: IssueArguments) -> Result<String,
 }
 
 fn label(text: &str) -> Result<String, String> {
+    if text.len() > ACTOR_NAME_BYTES_MAX {
+        return Err(format!(
+            "a certificate holds at most {ACTOR_NAME_BYTES_MAX} bytes of a name and its place; leave the place out"
+        ));
+    }
     let mut parts = text.splitn(2, '@').map(ResourceName::new);
     let mistake = parts.find_map(Result::err);
     mistake.map_or_else(|| Ok(text.to_owned()), |it| Err(it.to_string()))

@@ -3,12 +3,28 @@
 use std::io;
 use std::path::Path;
 
-use super::Exit;
 use crate::access::{AccessFile, LoadedToken, matches_dns_name};
 use crate::config::{AdminConfig, Config, TlsConfig};
 use crate::terminal::Printer;
 
-pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
+/// Reads the access file. An error of the read is no mistake, because the file may exist only on
+/// the nodes.
+///
+/// # Errors
+///
+/// The mistake in the file.
+pub(super) fn read_file(config: &Config) -> Result<io::Result<AccessFile>, String> {
+    let Some(path) = config.access_file() else {
+        return Ok(Ok(AccessFile::default()));
+    };
+    match std::fs::read_to_string(path).map(|it| AccessFile::parse(&it)) {
+        Ok(Ok(file)) => Ok(Ok(file)),
+        Ok(Err(why)) => Err(format!("{}: {why}", path.display())),
+        Err(error) => Ok(Err(error)),
+    }
+}
+
+pub(super) fn check(config: &Config, read: io::Result<AccessFile>, printer: &mut Printer<'_>) {
     let (mut rows, mut warnings) = (Vec::new(), Vec::new());
     let mut allow = |who: &str, role: &str| rows.push([who.to_owned(), role.to_owned()]);
     let has_file = config.access_file().is_some();
@@ -42,12 +58,11 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
     }
     let mut file = AccessFile::default();
     if let Some(path) = config.access_file() {
-        match std::fs::read_to_string(path).map(|it| AccessFile::parse(&it)) {
-            Ok(Ok(found)) => file = found,
-            Ok(Err(why)) => return printer.fail(format_args!("{}: {why}", path.display())),
+        match read {
+            Ok(found) => file = found,
             Err(error) => warnings.push(unchecked(path, &error)),
         }
-        LoadedToken::read_all(&file, path, &mut warnings);
+        LoadedToken::read_all(&file, path, &[], &mut warnings);
         warnings.extend(file.doubts());
     }
     warnings.extend(missing_files(config));
@@ -67,7 +82,6 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
     for warning in warnings {
         printer.line(format_args!("Warning: {warning}."));
     }
-    Exit::Well
 }
 
 /// Returns a warning for each secret, certificate and key that cannot be read on this machine.

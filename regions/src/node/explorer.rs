@@ -54,15 +54,18 @@ impl Explorer {
             .collect()
     }
 
-    /// Returns whether a node has refused this process for its credential. An expired one fails in
-    /// the handshake of TLS, before the node knows its name.
+    /// Returns whether a node has refused this process for its credential. One that has expired, or
+    /// whose secret the nodes have dropped, fails in the handshake of TLS.
     pub(super) fn is_refusal(&self, error: &ReachError) -> bool {
         match error {
             ReachError::Connect(ConnectError::Refused { source, .. }) => {
                 matches!(source, HelloError::Denied { reason } if reason.starts_with(REFUSED_CREDENTIAL))
             }
-            ReachError::Connect(ConnectError::Untrusted { .. }) => {
-                self.credentials.tls().and_then(|it| it.valid_for()) == Some(Duration::ZERO)
+            ReachError::Connect(ConnectError::Untrusted { reason, .. }) => {
+                let valid_for = self.credentials.tls().and_then(|it| it.valid_for());
+                let has_other_secret = reason.contains("from an authority, or a secret");
+                valid_for == Some(Duration::ZERO)
+                    || (has_other_secret && self.credentials.is_issued())
             }
             _ => false,
         }

@@ -12,7 +12,7 @@ use tracing::Level;
 
 use super::{DENIED, LOBBY, Site, VAULT, is_denied};
 
-async fn connect(site: &Site, name: &str, tls: Tls) -> Result<Peer, String> {
+pub(super) async fn connect(site: &Site, name: &str, tls: Tls) -> Result<Peer, String> {
     let (name, incarnation) = (name.into(), 1);
     let system = System::builder("tool").node(NodeId { name, incarnation });
     let options = ConnectOptions::new("bank", "app").tls(tls);

@@ -3,12 +3,13 @@
 use std::time::{Duration, SystemTime};
 
 use quorate_regions::cli::Exit;
-use quorate_regions::{Client, ClientError, Config};
+use quorate_regions::{Client, ClientError, Config, generate_secret};
 use tests::authority::Authority;
 use tests::three_regions::until;
 
+use super::ends::connect;
 use super::http::{ask, token, with_tokens};
-use super::{PURSES, Site};
+use super::{PURSES, Site, VAULT, is_denied};
 
 async fn until_status_has(site: &Site, words: &'static str) {
     let has_words = async || site.run("", "status").await.1.contains(words).then_some(());
@@ -78,11 +79,17 @@ async fn the_status_warns_of_an_http_certificate_that_ends_soon_or_cannot_be_use
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_credential_that_has_ended_is_not_taken_for_an_outage() {
     let site = Site::new();
+    site.issue("ann", "--role viewer").await;
+    site.write("secret", &generate_secret());
     site.issue("bob", "--role viewer").await;
     site.issue("eve", "--role viewer --valid-for 0s").await;
     site.write("access.toml", "revoked = ['bob']");
     let _cluster = site.start().await;
-    for (name, words) in [("bob", "is revoked"), ("eve", "has expired")] {
+    for (name, words) in [
+        ("ann", "get a new one"),
+        ("bob", "is revoked"),
+        ("eve", "has expired"),
+    ] {
         let (exit, output) = site.run(name, "status").await;
         assert!(exit == Exit::Problem && output.contains(words), "{output}");
     }
@@ -111,4 +118,59 @@ async fn a_key_cannot_reverse_the_text_of_a_terminal() {
     saved.expect("it saves");
     let (_, output) = site.run("", "keys purses").await;
     assert!(output.contains(r"a\u{202e}b"), "{output}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_starts_with_an_empty_access_file_serves_only_nodes() {
+    let site = with_tokens(&Authority::generate());
+    let file = site.write("old", &token("old"));
+    let site = site.with(|it| it.set("admin.token_file", file));
+    site.issue("eve", "--role operator").await;
+    site.write("access.toml", "\n");
+    let (exit, output) = site.run("", "check @regions.toml").await;
+    assert!(exit == Exit::Problem && output.contains("`revoked = []`"));
+    assert!(!output.contains("no mistake"), "{output}");
+
+    let cluster = site.start().await;
+    let at = cluster.admin_addr().expect("it listens");
+    assert_eq!(ask(&site, at, "/status", &token("old")).await, Some(401));
+    let refusal = connect(&site, "tool", site.tls("eve")).await.unwrap_err();
+    assert!(refusal.contains("serves only other nodes"), "{refusal}");
+    until_status_has(&site, "serves only other nodes").await;
+
+    site.write("access.toml", "revoked = []");
+    let session = async || connect(&site, "tool", site.tls("eve")).await.ok();
+    until("a session", session).await;
+    assert_eq!(ask(&site, at, "/status", &token("old")).await, Some(200));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run scenarios"]
+async fn a_token_outlasts_a_failed_read_and_ends_with_its_file() {
+    let site = with_tokens(&Authority::generate());
+    let cluster = site.start().await;
+    let at = cluster.admin_addr().expect("it listens");
+    // A link to itself fails each read, as a lack of file descriptors does.
+    std::os::unix::fs::symlink("backup", site.path("link")).expect("a link");
+    std::fs::rename(site.path("link"), site.path("backup")).expect("our file");
+    until_status_has(&site, "the token `backup`").await;
+    assert_eq!(ask(&site, at, "/tree", &token("backup")).await, Some(200));
+
+    std::fs::remove_file(site.path("backup")).expect("our file");
+    until_status_has(&site, "`backup` is not accepted").await;
+    assert_eq!(ask(&site, at, "/tree", &token("backup")).await, Some(401));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_name_that_no_certificate_can_hold_is_refused() {
+    let site = Site::new();
+    let name = |bytes: usize| format!("{}@{}", "a".repeat(63), "b".repeat(bytes - 64));
+    let words = format!("issue wide --out - --role client --names {}", name(114));
+    let (exit, output) = site.run("", &words).await;
+    assert!(exit == Exit::Usage && output.contains("113"), "{output}");
+
+    let options = format!("--role client --names {}", name(113));
+    let (_cluster, ()) = tokio::join!(site.start(), site.issue("web", &options));
+    let web = connect(&site, "tool", site.tls("web")).await.unwrap();
+    assert!(is_denied(&web.lookup(VAULT).await.unwrap().total().await));
 }

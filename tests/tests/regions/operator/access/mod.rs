@@ -110,12 +110,12 @@ impl Site {
         }
     }
 
-    /// Creates a site with a secret and an empty access file.
+    /// Creates a site with a secret, and an access file without rules.
     fn new() -> Self {
         let site = Self::plain();
         let (secret, access) = (
             site.write("secret", &generate_secret()),
-            site.write("access.toml", ""),
+            site.write("access.toml", "revoked = []"),
         );
         site.with(|it| {
             it.set("tls.secret_file", secret)
