@@ -10,6 +10,7 @@ use std::sync::Arc;
 use quorate::host::{CheckedFile, is_simulated, private_file};
 use redb::backends::FileBackend;
 use redb::{Builder, Database, DatabaseError, StorageBackend};
+use rustix::io::Errno;
 
 use super::platform::{self, MEMORY_DIRECTORY};
 #[cfg(feature = "test-util")]
@@ -97,18 +98,29 @@ pub(crate) fn volume(dir: &Path) -> (u64, u64) {
     })
 }
 
-/// Makes the names in a directory durable. Some network file systems have no such call.
+/// Makes the names in a directory durable.
 pub(crate) fn sync_dir(dir: &Path) -> io::Result<()> {
+    sync_open_dir(&File::open(dir)?)
+}
+
+/// As [`sync_dir`], for a directory that is open. Some network file systems have no such call.
+pub(crate) fn sync_open_dir(dir: &File) -> io::Result<()> {
     #[cfg(feature = "test-util")]
     if let Some(disk) = SimulatedDisk::current() {
         return disk.sync_names();
     }
-    File::open(dir)?
-        .sync_all()
-        .or_else(|error| match error.kind() {
-            io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput => Ok(()),
-            _ => Err(error),
-        })
+    dir.sync_all().or_else(|error| match error.kind() {
+        io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput => Ok(()),
+        _ => Err(error),
+    })
+}
+
+/// Returns whether a file was not opened because the process or the machine has too many open.
+pub(crate) fn lacks_descriptor(error: &io::Error) -> bool {
+    matches!(
+        Errno::from_io_error(error),
+        Some(Errno::MFILE | Errno::NFILE)
+    )
 }
 
 /// Returns a directory whose files are gone after a restart of the machine, if there is one.

@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::format::{self, FormatVersion};
 use crate::mutations::Mutation;
-use crate::os::disk::{CheckedDatabase, sync_dir};
+use crate::os::disk::CheckedDatabase;
 
 use super::super::formats::Formats;
 use super::super::raft::{LogEntry, encoded};
@@ -298,7 +298,7 @@ fn run_jobs(
         // Until the new name is durable, a crash may bring the old file back without the next
         // writes.
         if copy.is_ok()
-            && let Err(error) = sync_dir(dir)
+            && let Err(error) = file.records.sync_dir()
         {
             file.fail(&error);
         }

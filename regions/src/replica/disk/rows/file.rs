@@ -25,7 +25,7 @@ use super::view::{ChangedRow, RowView};
 use crate::format;
 use crate::format::{DecodeError, FormatVersion};
 use crate::formation::DiskId;
-use crate::os::disk::{CheckedDatabase, sync_dir};
+use crate::os::disk::{CheckedDatabase, sync_open_dir};
 use crate::replica::disk::{TemporaryPath, closed, invalid, io_error};
 use crate::replica::error::OpenError;
 use crate::replica::raft::{SnapshotMeta, encoded};
@@ -81,6 +81,9 @@ pub(super) struct RowSizes {
 /// The `records.redb` of one data directory, which may not exist yet.
 pub(in crate::replica) struct RecordsFile {
     dir: PathBuf,
+    /// Stays open, because a failed sync after a rename stops the replica, and the process may have
+    /// no file descriptor left by then.
+    open_dir: File,
     disk: DiskId,
     /// Locked during a write.
     pub(super) state: Mutex<FileState>,
@@ -109,6 +112,7 @@ impl RecordsFile {
             }
         }
         let (path, failed) = (dir.join(FILE), |error| open_error(dir, error));
+        let open_dir = File::open(dir).map_err(failed)?;
         let (mut state, mut sizes, mut checkpoint) = (FileState::Absent, RowSizes::default(), None);
         if path.try_exists().map_err(failed)? {
             let (database, owner, found) = RowDatabase::open(&path).map_err(failed)?;
@@ -117,13 +121,14 @@ impl RecordsFile {
                 state = FileState::Open(database, None);
             } else if Some(owner) == discarded {
                 fs::remove_file(&path).map_err(failed)?;
-                sync_dir(dir).map_err(failed)?;
+                sync_open_dir(&open_dir).map_err(failed)?;
             } else {
                 return Err(failed(invalid("it belongs to another quorate.redb")));
             }
         }
         let file = Self {
             dir: dir.into(),
+            open_dir,
             disk,
             state: Mutex::new(state),
             sizes: Mutex::new(sizes),
@@ -135,6 +140,11 @@ impl RecordsFile {
     /// Returns the data directory.
     pub(in crate::replica) fn dir(&self) -> &Path {
         &self.dir
+    }
+
+    /// Makes the names in the data directory durable.
+    pub(in crate::replica) fn sync_dir(&self) -> io::Result<()> {
+        sync_open_dir(&self.open_dir)
     }
 
     /// Returns the id of the data directory.
@@ -252,7 +262,7 @@ impl RecordsFile {
         transaction.open_table(ROWS).map_err(io_error)?;
         let rows = self.commit(&mut new.database, transaction, meta, acceptor)?;
         fs::rename(&new.path.0, self.dir.join(FILE))?;
-        sync_dir(&self.dir)?;
+        self.sync_dir()?;
         Ok((new.database, rows))
     }
 

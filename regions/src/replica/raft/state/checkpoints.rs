@@ -15,6 +15,7 @@ use openraft::type_config::alias::SnapshotOf;
 use quorate::host::{erased, spawn_disk_work};
 use tokio::sync::OwnedMutexGuard;
 
+use crate::os::disk::lacks_descriptor;
 use crate::replica::disk::{
     Checkpoint, DiskKey, NewRecordsFile, ReplacedFile, RowView, StoredRows, Write,
 };
@@ -32,6 +33,8 @@ const CHECKPOINT_WEIGHT_TIGHT: usize = 2 << 20;
 const CHANGES_WEIGHT_MAX: usize = 4 * CHECKPOINT_WEIGHT;
 /// The pause after each page of a copy, which leaves the disk to the log.
 const COPY_PAUSE: Duration = Duration::from_millis(20);
+/// The pause before a checkpoint that found no file descriptor is tried again.
+const DESCRIPTOR_PAUSE: Duration = Duration::from_secs(1);
 
 /// A snapshot as the engine passes it on.
 pub(in crate::replica) struct SnapshotState {
@@ -92,8 +95,16 @@ impl StateMachine {
     }
 
     async fn checkpoint(&self, _saving: OwnedMutexGuard<()>) {
-        if let Err(error) = self.write_checkpoint().await {
-            self.fail("a checkpoint cannot be written", &error);
+        let mut is_logged = false;
+        while let Err(error) = self.write_checkpoint().await {
+            if !lacks_descriptor(&error) {
+                return self.fail("a checkpoint cannot be written", &error);
+            }
+            // A checkpoint opens files only before it changes anything, so it can begin again.
+            if !std::mem::replace(&mut is_logged, true) {
+                tracing::warn!(%error, "a checkpoint waits for a file descriptor; raise the limit of open files, which is LimitNOFILE for systemd");
+            }
+            tokio::time::sleep(DESCRIPTOR_PAUSE).await;
         }
     }
 

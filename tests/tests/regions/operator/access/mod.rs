@@ -5,10 +5,12 @@
 //! - `ends`: revoked and expired credentials, and the user's own authority.
 //! - `mistakes`: files and names that an operator gets wrong; `moves`: regions that stop.
 //! - `audit`: the lines of the audit log; `files`: the modes of the data, and `quorate check`.
+//! - `descriptors`: a process that can open no further file.
 
 mod audit;
 mod clients;
 mod commands;
+mod descriptors;
 mod ends;
 mod files;
 mod http;
