@@ -7,13 +7,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::checked::Config;
 use super::read::Section;
 use super::schema::{PostgresConfig, SingletonKeys};
 use super::words::{Failback, StoreKind};
-use crate::id::{Attachment, PlaceName, RegionName, ResourceName};
+use crate::id::{AttachedText, Attachment, PlaceName, RegionName, ResourceName};
 
 /// The stores of keyed actors and cluster supervisors; see [`postgres`](crate::docs::postgres).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -173,13 +174,18 @@ impl Config {
     /// The program has combined fields of configurations whose settings differ.
     pub(crate) fn with_agreed_settings(mut self) -> Result<Self, &'static str> {
         let later = self.later().clone();
-        if self.copies().any(|it| *it != later) {
+        // The default homes follow from `singletons`, and are no key.
+        let keys = |it: &LaterSettings| LaterSettings {
+            default_homes: BTreeSet::new(),
+            ..it.clone()
+        };
+        if self.copies().any(|it| keys(it) != keys(&later)) {
             return Err(
                 "it has fields of two configurations that differ in a key without a field, such as cluster.access_file or node.weight; set the keys with `Config::builder` or with variables instead",
             );
         }
-        self.cluster.name.1.set(later);
-        self.attach_to_regions(&Attachment::default());
+        self.cluster.name.0.attach(Some(Arc::new(later)));
+        self.attach_to_regions(None);
         Ok(self)
     }
 
@@ -188,20 +194,21 @@ impl Config {
     }
 
     pub(super) fn set_later(&mut self, later: LaterSettings) {
-        self.cluster.name.1.set(later);
-        self.attach_to_regions(&self.cluster.name.1.clone());
+        let later: Attachment = Arc::new(later);
+        self.attach_to_regions(Some(&later));
+        self.cluster.name.0.attach(Some(later));
     }
 
     fn copies(&self) -> impl Iterator<Item = &LaterSettings> {
-        let of_regions = self.regions.keys().map(|it| &it.1);
-        let all = [&self.cluster.name.1, &self.node.region.1].into_iter();
-        all.chain(of_regions).filter_map(Attachment::get)
+        let of_regions = self.regions.keys().map(|it| &it.0);
+        let all = [&self.cluster.name.0, &self.node.region.0].into_iter();
+        all.chain(of_regions).filter_map(AttachedText::attachment)
     }
 
-    fn attach_to_regions(&mut self, attachment: &Attachment) {
-        self.node.region.1 = attachment.clone();
+    fn attach_to_regions(&mut self, attachment: Option<&Attachment>) {
+        self.node.region.0.attach(attachment.cloned());
         for (mut name, region) in std::mem::take(&mut self.regions) {
-            name.1 = attachment.clone();
+            name.0.attach(attachment.cloned());
             self.regions.insert(name, region);
         }
     }

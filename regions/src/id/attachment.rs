@@ -3,44 +3,66 @@
 use std::any::Any;
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
+use std::ops::Deref;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
-/// An optional value of a higher layer. Comparisons and hashes ignore it.
-#[derive(Clone, Default)]
-pub(crate) struct Attachment(Option<Arc<dyn Any + Send + Sync + RefUnwindSafe>>);
+/// A value of a higher layer.
+pub(crate) type Attachment = Arc<dyn Any + Send + Sync + RefUnwindSafe>;
 
-impl Attachment {
-    pub(crate) fn set(&mut self, value: impl Any + Send + Sync + RefUnwindSafe) {
-        self.0 = Some(Arc::new(value));
+/// A text with an optional [`Attachment`], which comparisons and hashes ignore. Both are behind one
+/// pointer, because each request for a record has names of regions.
+#[derive(Clone)]
+pub(crate) struct AttachedText(Arc<(Box<str>, Option<Attachment>)>);
+
+impl AttachedText {
+    /// Replaces the attachment of this value, and not that of its clones.
+    pub(crate) fn attach(&mut self, attachment: Option<Attachment>) {
+        self.0 = Arc::new((self.0.0.clone(), attachment));
     }
 
-    pub(crate) fn get<T: Any>(&self) -> Option<&T> {
-        let value: &dyn Any = self.0.as_deref()?;
+    pub(crate) fn attachment<T: Any>(&self) -> Option<&T> {
+        let value: &dyn Any = self.0.1.as_deref()?;
         value.downcast_ref()
     }
 }
 
-impl PartialEq for Attachment {
-    fn eq(&self, _: &Self) -> bool {
-        true
+impl From<&str> for AttachedText {
+    fn from(text: &str) -> Self {
+        Self(Arc::new((text.into(), None)))
     }
 }
 
-impl Eq for Attachment {}
+impl Deref for AttachedText {
+    type Target = str;
 
-impl PartialOrd for Attachment {
+    fn deref(&self) -> &str {
+        &self.0.0
+    }
+}
+
+impl PartialEq for AttachedText {
+    fn eq(&self, other: &Self) -> bool {
+        **self == **other
+    }
+}
+
+impl Eq for AttachedText {}
+
+impl PartialOrd for AttachedText {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Attachment {
-    fn cmp(&self, _: &Self) -> Ordering {
-        Ordering::Equal
+impl Ord for AttachedText {
+    fn cmp(&self, other: &Self) -> Ordering {
+        (**self).cmp(other)
     }
 }
 
-impl Hash for Attachment {
-    fn hash<H: Hasher>(&self, _: &mut H) {}
+impl Hash for AttachedText {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (**self).hash(state);
+    }
 }

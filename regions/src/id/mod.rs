@@ -13,7 +13,7 @@ mod hash;
 mod name;
 mod shard;
 
-pub(crate) use attachment::Attachment;
+pub(crate) use attachment::{AttachedText, Attachment};
 pub(crate) use hash::{TextHash, hash, hash_bytes, mix};
 pub(crate) use name::PlaceName;
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::attachment::Attachment;
+use super::attachment::AttachedText;
 
 /// Maximum length of a name in bytes: that of a DNS label (RFC 1035, section 2.3.4).
 pub const NAME_BYTES_MAX: usize = 63;
@@ -37,11 +37,11 @@ const RESOURCE_RULE: &str =
     "1 to 63 of A-Z, a-z, 0-9, '-', '_' and '.', with a letter or digit first and last";
 
 macro_rules! name_type {
-    ($(#[$doc:meta])* $name:ident, $is_inner:ident, $rule:ident $(, $attachment:ty)?) => {
+    ($(#[$doc:meta])* $name:ident, $is_inner:ident, $rule:ident, $text:ty) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(try_from = "String", into = "String")]
-        pub struct $name(Arc<str> $(, pub(crate) $attachment)?);
+        pub struct $name(pub(crate) $text);
 
         impl $name {
             /// Rule for names of this kind, for error messages.
@@ -53,7 +53,7 @@ macro_rules! name_type {
             ///
             /// [`NameError`] if the text does not follow [`Self::RULE`].
             pub fn new(text: &str) -> Result<Self, NameError> {
-                if is_name(text, $is_inner) { Ok(Self(text.into() $(, <$attachment>::default())?)) } else { Err(NameError { rule: $rule }) }
+                if is_name(text, $is_inner) { Ok(Self(text.into())) } else { Err(NameError { rule: $rule }) }
             }
 
             /// Returns the name as text.
@@ -72,7 +72,7 @@ macro_rules! name_type {
 
         impl From<$name> for String {
             fn from(name: $name) -> Self {
-                name.0.as_ref().into()
+                name.as_str().into()
             }
         }
 
@@ -112,20 +112,20 @@ macro_rules! name_type {
 
 name_type!(
     /// Name of a cluster. Nodes of different clusters do not talk to each other.
-    ClusterName, is_label_inner, LABEL_RULE, Attachment
+    ClusterName, is_label_inner, LABEL_RULE, AttachedText
 );
 name_type!(
     /// Name of a region, as in `[regions.us-east]`.
-    RegionName, is_label_inner, LABEL_RULE, Attachment
+    RegionName, is_label_inner, LABEL_RULE, AttachedText
 );
 name_type!(
     /// Name of a node, unique in its region.
-    NodeName, is_label_inner, LABEL_RULE
+    NodeName, is_label_inner, LABEL_RULE, Arc<str>
 );
 name_type!(
     /// Name of a resource within its scope. For a singleton it is the name in
     /// `[singletons.billing]` and `Name::new("billing")`; for a membership it is the node's name.
-    ResourceName, is_resource_inner, RESOURCE_RULE
+    ResourceName, is_resource_inner, RESOURCE_RULE, Arc<str>
 );
 
 /// Name of a place. It has the rule of regions, because each region is a place of a regional name.
