@@ -7,7 +7,7 @@ use crate::actor::durable::{InvalidPosition, ReadError};
 use crate::actor::request::{CallError, CastError, HandlerError};
 use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
-use crate::runtime::private_text::{Privacy, PrivateText, format_error};
+use crate::runtime::private_text::{PrivateText, format_error, quotes_panic};
 use crate::storage::SaveError;
 use crate::subscription::SubscriptionError;
 use crate::supervision::UncleanExit;
@@ -137,9 +137,9 @@ from_remote!(BindError, ServeError, ConnectError, LookupError);
 impl<E: std::error::Error + 'static> From<E> for HandlerError {
     fn from(error: E) -> Self {
         let any: &dyn std::any::Any = &error;
-        let (text, privacy) = format_error(&error);
+        let (text, is_private) = format_error(&error);
         let status = match (any.downcast_ref(), any.downcast_ref()) {
-            _ if privacy == Privacy::Panic => 500,
+            _ if quotes_panic(&text) => 500,
             (Some(CallError::KeyTooLong), _) => 400,
             (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
             (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)
@@ -154,9 +154,9 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
                 _ => 503,
             },
         };
-        match privacy {
-            Privacy::Public => Self::new(status, text),
-            Privacy::Private | Privacy::Panic => Self::private(status, &text),
+        if is_private {
+            return Self::private(status, &text);
         }
+        Self::new(status, text)
     }
 }

@@ -24,7 +24,7 @@ use super::{PeerCheck, SessionTerms, driver};
 use crate::actor::system::System;
 use crate::id::NodeId;
 use crate::runtime::erased::erased;
-use crate::runtime::private_text::Privacy;
+use crate::runtime::private_text::note_private;
 
 /// How much later the next address of a node is tried.
 const NEXT_ADDR_DELAY: Duration = Duration::from_millis(250);
@@ -163,7 +163,7 @@ impl ConnectError {
 
 impl fmt::Display for ConnectError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Privacy::Private.note();
+        note_private();
         match self {
             Self::Io { addr, source } => write!(f, "cannot connect to {addr}: {source}"),
             Self::Untrusted { addr, reason } => write!(f, "{addr}: {reason}"),

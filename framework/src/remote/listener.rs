@@ -38,7 +38,7 @@ use crate::id::NodeId;
 use crate::runtime::erased::erased;
 use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::runtime::private_text::Privacy;
+use crate::runtime::private_text::note_private;
 
 /// Connections that may be in their handshake at one time. When one more comes, the one that was
 /// silent for longest is closed.
@@ -148,7 +148,7 @@ pub enum BindError {
 
 impl fmt::Display for BindError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Privacy::Private.note();
+        note_private();
         match self {
             Self::NotLoopback { addr } => write!(
                 f,

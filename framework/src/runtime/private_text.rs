@@ -8,40 +8,36 @@ use std::cell::Cell;
 use std::fmt;
 
 thread_local! {
-    static FORMATTED: Cell<Privacy> = const { Cell::new(Privacy::Public) };
+    static IS_NOTED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// A text that may have a path, an address, the words of a database, or those of a failed actor.
 #[derive(Debug)]
 pub struct PrivateText<T>(pub T);
 
-/// The most private part of a text.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Privacy {
-    Public,
-    Private,
-    /// The text of a panic, which is private too.
-    Panic,
-}
-
-impl Privacy {
-    /// Notes that the text which this thread is formatting has such a part.
-    pub(crate) fn note(self) {
-        FORMATTED.set(FORMATTED.get().max(self));
-    }
-}
-
-/// Returns the text of an error, and its most private part.
-pub(crate) fn format_error(error: &dyn fmt::Display) -> (String, Privacy) {
-    let outer = FORMATTED.replace(Privacy::Public);
-    let (text, privacy) = (error.to_string(), FORMATTED.get());
-    outer.note();
-    (text, privacy)
-}
-
 impl<T: fmt::Display> fmt::Display for PrivateText<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Privacy::Private.note();
+        note_private();
         self.0.fmt(f)
     }
+}
+
+/// Notes that the text which this thread is formatting is private.
+pub(crate) fn note_private() {
+    IS_NOTED.set(true);
+}
+
+/// Returns the text of an error, and whether a part of it is private.
+pub(crate) fn format_error(error: &dyn fmt::Display) -> (String, bool) {
+    let was_noted = IS_NOTED.replace(false);
+    let (text, is_private) = (error.to_string(), IS_NOTED.get());
+    IS_NOTED.set(was_noted || is_private);
+    (text, is_private)
+}
+
+/// Returns whether a text quotes a panic. Panics travel as text through starts, effects and saved
+/// replies, so no type tells that.
+pub(crate) fn quotes_panic(text: &str) -> bool {
+    let place = text.split_once("panicked at ").map(|(_, place)| place);
+    place.is_some_and(|it| it.contains(".rs:"))
 }

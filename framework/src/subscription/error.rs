@@ -4,8 +4,9 @@ use std::fmt;
 
 use crate::actor::durable::{NoEvents, Position, ReadError};
 use crate::actor::request::CallError;
-use crate::actor::turn::{ActorEnd, TurnFacts};
+use crate::actor::turn::{ActorEnd, METHOD_ENDED, TurnFacts};
 use crate::header::exit::ExitReason;
+use crate::runtime::private_text::PrivateText;
 
 /// The reason why a [`Subscription`](crate::Subscription) has ended, or has not begun. The events
 /// before it have arrived once and in order.
@@ -88,6 +89,9 @@ impl fmt::Display for SubscriptionError {
             Self::Replaced => f.write_str(
                 "the history was forgotten or restored since this position; subscribe anew",
             ),
+            Self::Refused(why) if why.starts_with(METHOD_ENDED) => {
+                write!(f, "the subscription was refused: {}", PrivateText(why))
+            }
             Self::Refused(why) => write!(f, "the subscription was refused: {why}"),
             Self::Read(error) => error.fmt(f),
             Self::Failed(error) => write!(f, "the subscription has failed: {error}"),

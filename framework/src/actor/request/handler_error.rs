@@ -8,6 +8,8 @@ use std::hash::{BuildHasher as _, RandomState};
 
 use crate::actor::durable::ReadError;
 use crate::runtime::private_text::PrivateText;
+#[cfg(feature = "axum")]
+use crate::runtime::private_text::quotes_panic;
 use crate::storage::SaveError;
 
 /// The pause that a refused client is asked to make.
@@ -24,7 +26,8 @@ const PRIVATE: char = '\u{2063}';
 /// implement [`Error`] itself.
 ///
 /// An answer of HTTP never has the text of a panic or of a failed actor, and no path, address or
-/// text of a database from Quorate's errors. It has an id instead, under which the log has the text.
+/// text of a database from the error of a call, a save, a read or a connection. It has an id
+/// instead, under which the log has the text.
 ///
 /// | Error | Status |
 /// | --- | --- |
@@ -104,10 +107,10 @@ impl axum_core::response::IntoResponse for HandlerError {
     fn into_response(self) -> axum_core::response::Response {
         let status = http::StatusCode::from_u16(self.status);
         let status = status.unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR);
-        if self.text.starts_with(PRIVATE) {
+        if self.text.starts_with(PRIVATE) || quotes_panic(&self.text) {
             let id = format!("{:016x}", RandomState::new().hash_one(()));
             let error = self.to_string();
-            tracing::error!(id, error, "a request of HTTP has failed");
+            tracing::warn!(id, error, "a request of HTTP has failed");
             let text =
                 format!("the request has failed; the server's log has the reason under {id}");
             return (status, text).into_response();

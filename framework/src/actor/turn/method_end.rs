@@ -17,6 +17,9 @@ use crate::actor::durable::{Events, reset_field};
 use crate::actor::request::handler_error::text_of;
 use crate::actor::request::reply::{Port, ReplyPort};
 
+/// The first words of the refusal of a subscription whose method has ended its actor.
+pub(crate) const METHOD_ENDED: &str = "its method ";
+
 /// The port of a reply that cannot be an error. `is_mut` says that the method takes `&mut self`.
 pub trait PlainReply<T> {
     /// Sends the value that a method has returned.
@@ -128,7 +131,7 @@ fn note_answer(answer: &Weak<PortAnswer>, error: Option<&dyn Any>) -> bool {
 fn refusal_of_subscriber(cx: &AnyContext<'_>) -> Option<String> {
     let reason = cx.exit()?;
     let facts = TurnFacts::of_subscription(ActorEnd::of(reason));
-    (facts.decide().answer == TurnAnswer::Exited).then(|| format!("its method {reason}"))
+    (facts.decide().answer == TurnAnswer::Exited).then(|| format!("{METHOD_ENDED}{reason}"))
 }
 
 /// Each `note_` method returns whether the `#[saved]` field must be reset.

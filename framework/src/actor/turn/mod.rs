@@ -16,6 +16,7 @@ mod repetitions;
 mod verdict;
 
 pub use self::exit::LAST_WRITE_FAILED;
+pub(crate) use self::method_end::METHOD_ENDED;
 pub use self::method_end::{PlainReply, end_port_method};
 pub(crate) use self::record::TurnRecord;
 pub(crate) use self::repetitions::Repetitions;

@@ -6,7 +6,9 @@ use std::{fmt, io};
 use axum::response::IntoResponse as _;
 use quorate::prelude::*;
 use quorate::remote::ConnectError;
-use quorate::{FileStore, HandlerError, MemoryStore, StartError, StreamError};
+use quorate::{
+    FileStore, GaveUp, HandlerError, MemoryStore, StartError, StreamError, SubscriptionError,
+};
 use quorate_regions::{ClientError, FindError, ForgetError, StartChildError};
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
@@ -50,15 +52,20 @@ fn a_panic_is_answered_with_500_and_an_id_under_which_the_log_has_its_text() {
     if run_alone(a_panic_is_answered_with_500_and_an_id_under_which_the_log_has_its_text) {
         return;
     }
-    let log = LogCapture::install_for_all_threads(Level::ERROR);
+    let log = LogCapture::install_for_all_threads(Level::WARN);
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime.block_on(async {
         let system = System::new("shop");
         let spec = Till::spec().store(MemoryStore::default());
         let till = system.spawn(spec).await.expect("it starts");
         let error = till.add(0).await.expect_err("it panics");
-        for error in [error.clone().into(), CheckoutError(error).into()] {
-            let error: HandlerError = error;
+        let errors: [HandlerError; 4] = [
+            error.clone().into(),
+            GaveUp::new("pay", &error, true).into(),
+            StartChildError::<Till>::Failed(error.to_string()).into(),
+            CheckoutError(error).into(),
+        ];
+        for error in errors {
             assert!(error.to_string().contains(DETAIL), "{error}");
             let (status, text) = answer(error).await;
             assert!(!text.contains(DETAIL) && !text.contains(".rs"), "{text}");
@@ -90,7 +97,8 @@ async fn no_answer_has_a_path_an_address_or_the_text_of_a_database() {
     let (why, addr) = (|| DETAIL.to_owned(), ([10, 1, 2, 3], 7400).into());
     let failed = || ExitReason::Error(DETAIL.into());
     let (node, reason) = ("east/a".to_owned(), why());
-    let errors: [HandlerError; 15] = [
+    let errors: [HandlerError; 16] = [
+        SubscriptionError::Refused(format!("its method {}", failed())).into(),
         SaveError::Failed(why()).into(),
         CallError::NotSaved(SaveError::Failed(why())).into(),
         CallError::Exited(failed()).into(),
