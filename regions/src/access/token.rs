@@ -36,8 +36,8 @@ impl LoadedToken {
     /// Reads the tokens of the access file at `path`, and adds a problem for each that it refuses.
     /// Two tokens with one value are both refused, because their owners could not be told apart.
     ///
-    /// A token keeps its `last` value while its file exists and cannot be read, as when the process
-    /// has no file descriptor left.
+    /// A token keeps its `last` value after an error that may pass, such as a lack of file
+    /// descriptors.
     pub(crate) fn read_all(
         file: &AccessFile,
         path: &Path,
@@ -50,9 +50,7 @@ impl LoadedToken {
         for (name, entry) in file.tokens.iter().filter(|it| !file.has_revoked(it.0)) {
             let path = path.parent().unwrap_or(path).join(&entry.file);
             let (text, role) = (std::fs::read_to_string(&path), entry.role);
-            let is_unread = text
-                .as_ref()
-                .is_err_and(|it| it.kind() != io::ErrorKind::NotFound);
+            let is_unread = text.as_ref().is_err_and(may_pass);
             let kept = last.iter().find(|it| is_unread && it.name == *name);
             let token = (text.map_err(|error| error.to_string())).and_then(|it| check(&path, &it));
             match (
@@ -63,10 +61,7 @@ impl LoadedToken {
                 (Err(why), None) => problems.push(refusal(name, why)),
                 (Err(why), Some(kept)) => {
                     problems.push(format!("the token `{name}` keeps its last value: {why}"));
-                    all.push(Self {
-                        role,
-                        ..kept.clone()
-                    });
+                    all.push(kept.clone());
                 }
             }
         }
@@ -82,6 +77,12 @@ impl LoadedToken {
         }
         unique
     }
+}
+
+/// Returns false if the error shows that somebody has removed, closed or replaced the file.
+fn may_pass(error: &io::Error) -> bool {
+    use io::ErrorKind::{InvalidData, NotFound, PermissionDenied};
+    !matches!(error.kind(), NotFound | PermissionDenied | InvalidData)
 }
 
 /// Returns the token in the text of a file, or the reason why it is not safe.

@@ -193,7 +193,7 @@ impl AccessPaths {
             Err(why) => {
                 next.serves_only_nodes =
                     last.serves_only_nodes || (is_blank && last.file.is_none());
-                let (result, file) = match last.file {
+                let (result, file) = match last.file.clone() {
                     _ if next.serves_only_nodes => (
                         ", so this node serves only other nodes",
                         Some(Arc::default()),
@@ -209,7 +209,9 @@ impl AccessPaths {
         let Some(file) = &next.file else {
             return next;
         };
-        next.tokens = LoadedToken::read_all(file, path, &last.tokens, &mut next.problems);
+        let (mut tokens, entries) = (last.tokens, last.file.as_ref().map(|it| &it.tokens));
+        tokens.retain(|it| entries.and_then(|all| all.get(&it.name)) == file.tokens.get(&it.name));
+        next.tokens = LoadedToken::read_all(file, path, &tokens, &mut next.problems);
         next.problems.extend(file.doubts());
         next
     }

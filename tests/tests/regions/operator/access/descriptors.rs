@@ -27,16 +27,11 @@ fn a_replica_outlasts_a_lack_of_file_descriptors_at_its_checkpoint() {
         let current = Some(0);
         setrlimit(Resource::Nofile, Rlimit { current, ..limit }).expect("a lower limit");
         let mut total = 0;
-        let warning = loop {
+        while !log.take().iter().any(|it| it.contains("LimitNOFILE")) {
             total += 1;
             assert_eq!(purse.add(1).await, Ok(Ok(total)));
-            let mut lines = log.take().into_iter();
-            if let Some(line) = lines.find(|it| it.contains("Too many open files")) {
-                break line;
-            }
-            assert!(!records.exists(), "the checkpoint had a descriptor");
-        };
-        assert!(warning.contains("LimitNOFILE"), "{warning}");
+            assert!(total < 20_000 && !records.exists(), "no checkpoint waits");
+        }
         assert_eq!(purse.add(1).await, Ok(Ok(total + 1)));
 
         setrlimit(Resource::Nofile, limit).expect("the earlier limit");
