@@ -25,7 +25,7 @@ use super::view::{ChangedRow, RowView};
 use crate::format;
 use crate::format::{DecodeError, FormatVersion};
 use crate::formation::DiskId;
-use crate::os::disk::{CheckedDatabase, sync_open_dir};
+use crate::os::disk::{CheckedDatabase, sync_dir, sync_open_dir};
 use crate::replica::disk::{TemporaryPath, closed, invalid, io_error};
 use crate::replica::error::OpenError;
 use crate::replica::raft::{SnapshotMeta, encoded};
@@ -82,8 +82,8 @@ pub(super) struct RowSizes {
 pub(in crate::replica) struct RecordsFile {
     dir: PathBuf,
     /// Stays open, because a failed sync after a rename stops the replica, and the process may have
-    /// no file descriptor left by then.
-    open_dir: File,
+    /// no file descriptor left by then. `None` for a replica in memory.
+    open_dir: Option<File>,
     disk: DiskId,
     /// Locked during a write.
     pub(super) state: Mutex<FileState>,
@@ -112,7 +112,6 @@ impl RecordsFile {
             }
         }
         let (path, failed) = (dir.join(FILE), |error| open_error(dir, error));
-        let open_dir = File::open(dir).map_err(failed)?;
         let (mut state, mut sizes, mut checkpoint) = (FileState::Absent, RowSizes::default(), None);
         if path.try_exists().map_err(failed)? {
             let (database, owner, found) = RowDatabase::open(&path).map_err(failed)?;
@@ -121,14 +120,14 @@ impl RecordsFile {
                 state = FileState::Open(database, None);
             } else if Some(owner) == discarded {
                 fs::remove_file(&path).map_err(failed)?;
-                sync_open_dir(&open_dir).map_err(failed)?;
+                sync_dir(dir).map_err(failed)?;
             } else {
                 return Err(failed(invalid("it belongs to another quorate.redb")));
             }
         }
         let file = Self {
             dir: dir.into(),
-            open_dir,
+            open_dir: File::open(dir).ok(),
             disk,
             state: Mutex::new(state),
             sizes: Mutex::new(sizes),
@@ -144,7 +143,7 @@ impl RecordsFile {
 
     /// Makes the names in the data directory durable.
     pub(in crate::replica) fn sync_dir(&self) -> io::Result<()> {
-        sync_open_dir(&self.open_dir)
+        (self.open_dir.as_ref()).map_or_else(|| sync_dir(&self.dir), sync_open_dir)
     }
 
     /// Returns the id of the data directory.
