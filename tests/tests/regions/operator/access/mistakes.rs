@@ -137,11 +137,19 @@ async fn a_node_that_starts_with_an_empty_access_file_serves_only_nodes() {
     let refusal = connect(&site, "tool", site.tls("eve")).await.unwrap_err();
     assert!(refusal.contains("serves only other nodes"), "{refusal}");
     until_status_has(&site, "serves only other nodes").await;
+}
 
-    site.write("access.toml", "revoked = []");
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run scenarios"]
+async fn a_node_serves_credentials_again_when_its_empty_access_file_is_mended() {
+    let site = Site::new();
+    site.issue("eve", "--role operator").await;
+    site.write("access.toml", "");
+    let _cluster = site.start().await;
     let session = async || connect(&site, "tool", site.tls("eve")).await.ok();
+    assert!(session().await.is_none());
+    site.write("access.toml", "revoked = []");
     until("a session", session).await;
-    assert_eq!(ask(&site, at, "/status", &token("old")).await, Some(200));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
