@@ -66,7 +66,7 @@ const PRIVATE: char = '\u{2063}';
 /// assert_eq!([0, 5].map(|cents| check(cents).unwrap_err().status()), [400, 422]);
 /// ```
 #[quorate::message]
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Eq)]
 pub struct HandlerError {
     status: u16,
     text: String,
@@ -87,6 +87,25 @@ impl HandlerError {
     /// Creates an error whose text is only for operators.
     pub(crate) fn private(status: u16, text: &str) -> Self {
         Self::new(status, format!("{PRIVATE}{text}"))
+    }
+
+    fn unmarked_text(&self) -> &str {
+        self.text.trim_start_matches(PRIVATE)
+    }
+}
+
+impl PartialEq for HandlerError {
+    fn eq(&self, other: &Self) -> bool {
+        (self.status, self.unmarked_text()) == (other.status, other.unmarked_text())
+    }
+}
+
+impl fmt::Debug for HandlerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (f.debug_struct("HandlerError"))
+            .field("status", &self.status)
+            .field("text", &self.unmarked_text())
+            .finish()
     }
 }
 
