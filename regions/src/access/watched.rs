@@ -30,7 +30,7 @@ pub(crate) struct WatchedAccess {
 #[derive(Clone, Default, PartialEq)]
 struct LoadedAccess {
     file: Option<Arc<AccessFile>>,
-    /// Whether the file was empty at the start, and has had no rules since.
+    /// Whether the file was empty at the start, and has not been valid since.
     serves_only_nodes: bool,
     tokens: Vec<LoadedToken>,
     /// The token of `[admin]`.

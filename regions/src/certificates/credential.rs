@@ -12,8 +12,8 @@ use crate::id::ClusterName;
 
 const CREDENTIAL_END: &str = ".quorate-credential.internal";
 const ACTOR_END: &str = ".quorate-actor.internal";
-/// The longest name of an actor whose DNS name has at most 253 bytes. A node would not see a longer
-/// one, and would take a client without further names for an unlimited one.
+/// The longest actor name that fits into a DNS name of 253 bytes. Nodes skip longer DNS names, so a
+/// client whose only name is too long would seem to have no limit.
 #[cfg(feature = "cli")]
 pub(crate) const ACTOR_NAME_BYTES_MAX: usize = 113;
 

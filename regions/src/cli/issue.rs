@@ -84,7 +84,7 @@ pub(super) async fn issue(config: &Config, it: IssueArguments) -> Result<String,
 fn label(text: &str) -> Result<String, String> {
     if text.len() > ACTOR_NAME_BYTES_MAX {
         return Err(format!(
-            "a certificate holds at most {ACTOR_NAME_BYTES_MAX} bytes of a name and its place; leave the place out"
+            "a certificate holds at most {ACTOR_NAME_BYTES_MAX} bytes of a name and its place; shorten the name or the place"
         ));
     }
     let mut parts = text.splitn(2, '@').map(ResourceName::new);

@@ -166,8 +166,8 @@ impl Config {
         self.paused().iter().any(|it| it == "*" || it == name)
     }
 
-    /// Returns this configuration with one copy of its settings, so that the names of regions which
-    /// a running node gives out cannot carry them into another configuration.
+    /// Checks that all copies of the settings agree, and keeps only that of the cluster's name. A
+    /// running node gives out the names of regions, which would carry the settings elsewhere.
     ///
     /// # Errors
     ///

@@ -54,8 +54,8 @@ impl Explorer {
             .collect()
     }
 
-    /// Returns whether a node has refused this process for its credential. One that has expired, or
-    /// whose secret the nodes have dropped, fails in the handshake of TLS.
+    /// Returns whether a node has refused this process for its credential. A credential that has
+    /// expired, or whose secret the nodes have dropped, fails in the handshake of TLS.
     pub(super) fn is_refusal(&self, error: &ReachError) -> bool {
         match error {
             ReachError::Connect(ConnectError::Refused { source, .. }) => {
