@@ -45,6 +45,7 @@ const PURE: &[&str] = &[
     "framework/src/remote/streams/window",
     "framework/src/message/schema",
     "framework/src/message/shape",
+    "regions/src/access/revocations",
     "regions/src/admin/scope_plan",
     "regions/src/backoff",
     "regions/src/backup/client/selection",

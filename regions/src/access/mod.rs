@@ -12,7 +12,9 @@ mod audit;
 mod file;
 mod methods;
 mod principal;
+mod revocations;
 mod role;
+mod saved;
 mod token;
 mod watched;
 
