@@ -6,6 +6,21 @@ use std::path::PathBuf;
 use serde::Deserialize;
 
 use super::role::{AccessRole, RoleGrant};
+use crate::id::hash;
+
+/// The size of the revoked names that a node shares with the others.
+const SHARED_BYTES_MAX: usize = 128 << 10;
+
+/// The rules by which a node decides, as far as other nodes compare them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum AccessRules {
+    #[default]
+    NoFile,
+    /// The node's file is empty, or the node has only just started.
+    Unknown,
+    /// The digest of the file's rules, which is at least 2.
+    File(u64),
+}
 
 /// The contents of the file that `cluster.access_file` names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -89,16 +104,45 @@ impl AccessFile {
     }
 
     /// Returns a sentence for each revoked name that looks like that of a file. It is no mistake,
-    /// because that would keep the other revocations from holding.
+    /// because that would keep the other revocations from holding. Neither is a list that is too
+    /// long to be shared.
     pub(crate) fn doubts(&self) -> impl Iterator<Item = String> {
         let is_file = |it: &&String| it.contains('/') || it.rsplit('.').next() == Some("pem");
-        self.revoked.iter().filter(is_file).map(|name| {
+        let files = self.revoked.iter().filter(is_file).map(|name| {
             format!("the access file revokes {name:?}, which looks like a file; write the name that the credential was issued with")
+        });
+        let excess = self.revoked.len() - self.shared_revocations().count();
+        files.chain((excess > 0).then(|| {
+            format!("the access file revokes so many names that the last {excess} do not reach the other nodes; remove those of expired credentials")
+        }))
+    }
+
+    /// Returns the revoked names that the other nodes learn.
+    pub(super) fn shared_revocations(&self) -> impl Iterator<Item = &String> {
+        let mut bytes = 0;
+        self.revoked.iter().take_while(move |name| {
+            bytes += name.len() + 1;
+            bytes <= SHARED_BYTES_MAX
         })
     }
 
+    /// Returns a digest that is the same in each release. It leaves out the files of the tokens,
+    /// whose paths and values may differ between machines.
+    pub(super) fn rules(&self) -> AccessRules {
+        let revoked = self.revoked.iter().map(|name| format!("revoked {name}\n"));
+        let certificates = self.certificates.iter().map(|(pattern, it)| {
+            let names = it.names.clone().map(|it| Vec::from_iter(it).join(","));
+            let names = names.as_deref().unwrap_or("*");
+            format!("certificate {pattern} {} {names}\n", it.role.as_str())
+        });
+        let tokens = self.tokens.iter();
+        let tokens = tokens.map(|(name, it)| format!("token {name} {}\n", it.role.as_str()));
+        let text: String = revoked.chain(certificates).chain(tokens).collect();
+        AccessRules::File(hash(&[&text]).max(2))
+    }
+
     pub(crate) fn has_revoked(&self, name: &str) -> bool {
-        (self.revoked.iter()).any(|it| matches_dns_name(it, name))
+        is_among(&self.revoked, name)
     }
 
     /// Returns the name by which a certificate has a role, and that role. An entry for exactly one
@@ -113,6 +157,11 @@ impl AccessFile {
         };
         find(str::eq_ignore_ascii_case).or_else(|| find(matches_dns_name))
     }
+}
+
+/// Returns whether a name fits one of these patterns.
+pub(super) fn is_among(patterns: &BTreeSet<String>, name: &str) -> bool {
+    patterns.iter().any(|it| matches_dns_name(it, name))
 }
 
 /// Returns whether a name fits a pattern, in which a leading `*` stands for one label.

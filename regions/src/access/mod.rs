@@ -7,6 +7,7 @@
 //! - `principal`: one session or HTTP request with its credential. All refusals are decided there.
 //! - `audit`: the lines of the audit log.
 //! - `file`: the access file; `token` reads its tokens, and `watched` reads both again.
+//! - `revocations`: the names that the file of each member revokes; `saved` keeps them on disk.
 
 mod audit;
 mod file;
@@ -19,8 +20,9 @@ mod token;
 mod watched;
 
 pub(crate) use self::audit::{AuditEntry, AuditResult, AuditedAction};
-pub(crate) use self::file::matches_dns_name;
+pub(crate) use self::file::{AccessRules, matches_dns_name};
 pub(crate) use self::principal::{ANONYMOUS, Principal};
+pub(crate) use self::revocations::RevocationTable;
 pub(crate) use self::role::{AccessRole, Right, RoleGrant};
 pub(crate) use self::watched::{REREAD_INTERVAL, WatchedAccess};
 #[cfg(feature = "cli")]

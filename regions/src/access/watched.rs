@@ -1,5 +1,5 @@
 //! [`WatchedAccess`]: the access file and the HTTP tokens of a node, which are read again while it
-//! runs (Z5).
+//! runs (Z5), and the revocations that it has heard of (Z8).
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -10,11 +10,14 @@ use quorate::host::{Mutex, erased, spawn_disk_work};
 use tokio::sync::watch;
 
 use super::audit::RefusalLines;
-use super::file::AccessFile;
+use super::file::{AccessFile, AccessRules, is_among};
 use super::principal::Principal;
+use super::revocations::{RevocationTable, RevokedNames};
 use super::role::{AccessRole, RoleGrant};
+use super::saved::{KnownRevocations, SavedRevocations};
 use super::token::LoadedToken;
 use crate::config::Config;
+use crate::id::hash_bytes;
 
 /// The time between two looks at files that may change.
 pub(crate) const REREAD_INTERVAL: Duration = Duration::from_secs(5);
@@ -23,6 +26,8 @@ pub(crate) const REREAD_INTERVAL: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub(crate) struct WatchedAccess {
     loaded: watch::Receiver<LoadedAccess>,
+    saved: Arc<SavedRevocations>,
+    known: watch::Receiver<Arc<KnownRevocations>>,
     refusals: Arc<RefusalLines>,
     http_problem: Arc<Mutex<Option<String>>>,
 }
@@ -32,6 +37,9 @@ struct LoadedAccess {
     file: Option<Arc<AccessFile>>,
     /// Whether the file was empty at the start, and has not been valid since.
     serves_only_nodes: bool,
+    rules: AccessRules,
+    /// The revocations of the file that the other nodes learn.
+    shared: RevokedNames,
     tokens: Vec<LoadedToken>,
     /// The token of `[admin]`.
     own_token: Option<LoadedToken>,
@@ -52,9 +60,12 @@ impl WatchedAccess {
     ///
     /// The reason why the access file cannot be used.
     pub(crate) async fn start(config: &Config) -> Result<Self, String> {
-        let paths = AccessPaths::of(config);
+        let (paths, dir) = (AccessPaths::of(config), config.node.data_dir.clone());
+        let own = format!("{}/{}", config.node.region, config.node.name);
+        let saved = spawn_disk_work(move || SavedRevocations::open(dir, own)).await;
+        let without_files = Self::with(saved.map_err(|error| error.to_string())?);
         if paths.file.is_none() && paths.own_token.is_none() {
-            return Ok(Self::default());
+            return Ok(without_files);
         }
         let first = paths.read_again(LoadedAccess::default()).await;
         if paths.file.is_some() && first.file.is_none() {
@@ -65,8 +76,18 @@ impl WatchedAccess {
         tokio::spawn(erased(paths.watch(sender)));
         Ok(Self {
             loaded,
-            ..Self::default()
+            ..without_files
         })
+    }
+
+    fn with(saved: SavedRevocations) -> Self {
+        Self {
+            loaded: watch::channel(LoadedAccess::default()).1,
+            known: saved.known.subscribe(),
+            saved: Arc::new(saved),
+            refusals: Arc::default(),
+            http_problem: Arc::default(),
+        }
     }
 
     pub(crate) fn file(&self) -> Option<Arc<AccessFile>> {
@@ -78,12 +99,83 @@ impl WatchedAccess {
         self.loaded.borrow().serves_only_nodes
     }
 
+    pub(crate) fn rules(&self) -> AccessRules {
+        self.loaded.borrow().rules
+    }
+
+    /// Returns whether this node's own file revokes a name. For a file that was empty at the start,
+    /// the saved list of this node stands in.
+    pub(crate) fn is_revoked_here(&self, name: &str) -> bool {
+        if self.serves_only_nodes() {
+            return is_among(&self.revocations().table.list_of(&self.saved.own), name);
+        }
+        self.file().is_some_and(|it| it.has_revoked(name))
+    }
+
+    /// Returns whether the file of another member revokes a name.
+    pub(crate) fn is_revoked_elsewhere(&self, name: &str) -> bool {
+        is_among(&self.revocations().of_others, name)
+    }
+
+    pub(crate) fn revocations(&self) -> Arc<KnownRevocations> {
+        Arc::clone(&self.known.borrow())
+    }
+
+    /// Returns whether the table lacks a change of the access file, or the disk one of the table.
+    pub(crate) fn has_unsaved_revocations(&self) -> bool {
+        let listed = self.revocations().table.list_of(&self.saved.own);
+        self.own_list().is_some_and(|it| it != listed) || self.saved.problem().is_some()
+    }
+
+    /// Changes the table of revocations, sets this node's own list by its file, and saves both.
+    pub(crate) async fn change_revocations(
+        &self,
+        change: impl FnOnce(&mut RevocationTable) + Send + 'static,
+    ) {
+        let access = self.clone();
+        let changed = spawn_disk_work(move || {
+            access.saved.change(|table| {
+                change(table);
+                if let Some(names) = access.own_list() {
+                    table.set_list(&access.saved.own, names);
+                }
+            });
+        });
+        // An error means that the runtime shuts down.
+        drop(changed.await);
+    }
+
+    /// Merges the encoded table of another node, and returns its digest.
+    pub(crate) async fn merge_revocations(&self, bytes: Vec<u8>) -> u64 {
+        let digest = hash_bytes(&bytes);
+        let merge = move |table: &mut RevocationTable| {
+            if let Some(heard) = RevocationTable::from_bytes(&bytes) {
+                table.merge(heard);
+            } else {
+                tracing::error!(
+                    "the revocations of another node cannot be read; upgrade this node"
+                );
+            }
+        };
+        self.change_revocations(merge).await;
+        digest
+    }
+
+    /// Returns the names that this node's list should have; `None` while its file is not known.
+    fn own_list(&self) -> Option<RevokedNames> {
+        let loaded = self.loaded.borrow();
+        (!loaded.serves_only_nodes).then(|| Arc::clone(&loaded.shared))
+    }
+
     /// Returns the name and the role of an HTTP token.
     #[cfg(feature = "admin")]
     pub(crate) fn token(&self, given: &[u8]) -> Option<(String, AccessRole)> {
         let (loaded, given) = (self.loaded.borrow(), LoadedToken::digest_of(given));
         let mut tokens = loaded.tokens.iter().chain(&loaded.own_token);
-        let is_revoked = |name| loaded.file.as_ref().is_some_and(|it| it.has_revoked(name));
+        let is_revoked = |name| {
+            loaded.file.as_ref().is_some_and(|it| it.has_revoked(name))
+                || self.is_revoked_elsewhere(name)
+        };
         let found = tokens.find(|it| it.digest == given && !is_revoked(&it.name))?;
         (!loaded.serves_only_nodes).then(|| (found.name.clone(), found.role))
     }
@@ -91,6 +183,7 @@ impl WatchedAccess {
     /// Returns a sentence for each file that cannot be used.
     pub(crate) fn problems(&self) -> Vec<String> {
         let mut problems = self.loaded.borrow().problems.clone();
+        problems.extend(self.saved.problem());
         problems.extend(self.http_problem.lock().clone());
         problems
     }
@@ -104,10 +197,13 @@ impl WatchedAccess {
         }
     }
 
-    /// Completes when the files have changed since the last call on this clone.
+    /// Completes when the files or the revocations have changed since the last call on this clone.
     pub(crate) async fn changed(&mut self) {
-        if self.loaded.changed().await.is_err() {
-            std::future::pending::<()>().await;
+        tokio::select! {
+            biased;
+            // A node without files has no task that could send.
+            Ok(()) = self.loaded.changed() => {}
+            _ = self.known.changed() => {}
         }
     }
 
@@ -124,11 +220,7 @@ impl WatchedAccess {
 
 impl Default for WatchedAccess {
     fn default() -> Self {
-        Self {
-            loaded: watch::channel(LoadedAccess::default()).1,
-            refusals: Arc::default(),
-            http_problem: Arc::default(),
-        }
+        Self::with(SavedRevocations::default())
     }
 }
 
@@ -208,6 +300,12 @@ impl AccessPaths {
         };
         let Some(file) = &next.file else {
             return next;
+        };
+        next.shared = Arc::new(file.shared_revocations().cloned().collect());
+        next.rules = if next.serves_only_nodes {
+            AccessRules::Unknown
+        } else {
+            file.rules()
         };
         let (mut tokens, entries) = (last.tokens, last.file.as_ref().map(|it| &it.tokens));
         tokens.retain(|it| entries.and_then(|all| all.get(&it.name)) == file.tokens.get(&it.name));

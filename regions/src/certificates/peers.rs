@@ -1,4 +1,4 @@
-//! Decides whether a peer is who it says it is, and on which terms it gets a session (Z1, Z5).
+//! Decides whether a peer is who it says it is, and on which terms it gets a session (Z1, Z5, Z8).
 
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -152,7 +152,9 @@ impl Peers {
             let why = "this node serves only other nodes, because its access file is empty";
             return (name, Err(why.to_owned()));
         }
-        let has_ended = |end: SystemTime| end <= wall_clock::now();
+        // Without roles, a session outlasts its certificate, as the sessions of nodes do (Z5).
+        let has_roles = self.access.file().is_some() || self.issued(peer).is_some();
+        let has_ended = |end: SystemTime| has_roles && end <= wall_clock::now();
         let grant = match grant {
             _ if self.has_revoked(peer) => Err("is revoked"),
             _ if peer.certificate_end.is_some_and(has_ended) => Err("has expired"),
@@ -165,7 +167,8 @@ impl Peers {
     /// Returns terms that end when the peer's grant changes. It can then connect again.
     fn terms_of(self: &Arc<Self>, peer: &PeerInfo, name: &str, grant: RoleGrant) -> SessionTerms {
         let principal = (self.access).principal(name.to_owned(), Some(grant.clone()), peer.address);
-        let may_end = self.access.file().is_some() || self.issued(peer).is_some();
+        // Another member may revoke each certificate. A peer without TLS has nothing to revoke.
+        let may_end = self.proof != Proof::None;
         let (peers, peer) = (Arc::clone(self), peer.clone());
         let withdrawn = async move {
             let mut access = peers.access.clone();
@@ -203,10 +206,15 @@ impl Peers {
         }
     }
 
+    /// The files of other members do not count for the certificate of a node, because one wrong
+    /// file could otherwise take the whole cluster apart (Z8).
     fn has_revoked(&self, peer: &PeerInfo) -> bool {
         let issued = self.issued(peer).map(|(name, _)| name);
         let mut names = peer.certificate_names.iter().chain(&issued);
-        (self.access.file()).is_some_and(|file| names.any(|it| file.has_revoked(it)))
+        names.any(|it| {
+            self.access.is_revoked_here(it)
+                || (self.access.is_revoked_elsewhere(it) && !self.is_of_node(peer))
+        })
     }
 
     fn refuse(&self, peer: &PeerInfo, name: String, action: &'static str, why: String) -> String {

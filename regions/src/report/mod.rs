@@ -2,12 +2,14 @@
 //!
 //! - `status`: a node's view, with its `problems`, its `regions`, and each member's `note`.
 //! - `actor_problems`: the keys that need an operator; `problem_report` words and logs them.
+//! - `access_rules`: the nodes whose access files differ.
 //! - `unregistered`: the stored data whose name no node runs.
 //! - `view`: the events between two views; `trust`: problems with certificates.
 //! - `history`: the moves of each singleton, and why it moved; `hand_off` has the result of one.
 //! - `loss`, `may_stop`: the harm of losing a region, another node, or this node.
 //! - `metrics`, `shard_log`, `lateness`: numbers for the program's recorder, and lines for its log.
 
+mod access_rules;
 mod actor_problems;
 mod hand_off;
 mod history;
@@ -27,6 +29,7 @@ mod trust;
 mod unregistered;
 mod view;
 
+pub(crate) use access_rules::{absent_revocations, other_rules};
 pub(crate) use actor_problems::{ActorProblem, Finding, LATE_AFTER, ProblemTable};
 pub use hand_off::{HandOffError, HandOffTarget, HandedOff};
 pub(crate) use history::{History, NewHolder};

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::access::AccessRules;
 use crate::config::COMMON_SECTIONS;
 use crate::format::{self, FormatVersion};
 use crate::id::MemberName;
@@ -12,12 +13,17 @@ use crate::id::MemberName;
 const PROBLEMS_MAX: usize = 4;
 const PROBLEM_BYTES_MAX: usize = 400;
 
+/// The positions of further numbers in [`MemberNote::settings`]. Earlier releases ignore these, but
+/// could not read a note with another field.
+const RULES_AT: usize = COMMON_SECTIONS.len();
+const REVOCATIONS_AT: usize = RULES_AT + 1;
+
 /// A node's note in its member record.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MemberNote {
     /// The release of this crate.
     release: String,
-    /// The digests of the [`COMMON_SECTIONS`].
+    /// The digests of the [`COMMON_SECTIONS`], of the access rules and of the known revocations.
     settings: Vec<u64>,
     /// Sentences about what an operator should mend on this node.
     pub(crate) problems: Vec<String>,
@@ -25,11 +31,41 @@ pub(crate) struct MemberNote {
 
 impl MemberNote {
     pub(crate) fn new(settings: [u64; 4]) -> Self {
-        Self {
+        let mut note = Self {
             release: env!("CARGO_PKG_VERSION").to_owned(),
-            settings: settings.to_vec(),
+            settings: [&settings[..], &[0, 0]].concat(),
             problems: Vec::new(),
-        }
+        };
+        note.set_access(AccessRules::Unknown, 0);
+        note
+    }
+
+    /// Returns the node's access rules; `None` if its release does not publish them.
+    pub(crate) fn access_rules(&self) -> Option<AccessRules> {
+        Some(match *self.settings.get(RULES_AT)? {
+            0 => AccessRules::NoFile,
+            1 => AccessRules::Unknown,
+            digest => AccessRules::File(digest),
+        })
+    }
+
+    /// Returns the digest of the node's table of revocations; `None` if it has no such list.
+    pub(crate) fn revocations(&self) -> Option<u64> {
+        let digest = self.settings.get(REVOCATIONS_AT);
+        digest.copied().filter(|it| *it != 0)
+    }
+
+    /// Replaces the rules and the digest of the revocations. Returns whether they have changed.
+    pub(crate) fn set_access(&mut self, rules: AccessRules, revocations: u64) -> bool {
+        let rules = match rules {
+            AccessRules::NoFile => 0,
+            AccessRules::Unknown => 1,
+            AccessRules::File(digest) => digest,
+        };
+        let known = &mut self.settings[RULES_AT..=REVOCATIONS_AT];
+        let has_changed = *known != [rules, revocations];
+        known.copy_from_slice(&[rules, revocations]);
+        has_changed
     }
 
     /// Returns whether the node has a release before 0.1.3. All those report 0.1.0, if anything.

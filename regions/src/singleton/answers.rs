@@ -9,7 +9,7 @@ use crate::lease::Time;
 use crate::placement::{Campaign, address};
 use crate::report::{
     ClusterView, History, HolderStatus, Loss, MemberNote, MemberStatus, Move, PlannedMove,
-    SingletonStatus, Status, other_settings,
+    SingletonStatus, Status, other_rules, other_settings,
 };
 
 use super::context::ManagerContext;
@@ -132,16 +132,15 @@ impl<'a> Answers<'a> {
             };
             let record = member.record.as_ref();
             let note = record.map(|record| MemberNote::from_bytes(&record.opaque));
-            let note = note.unwrap_or_default();
             members.push(MemberStatus {
                 region: region.clone(),
                 node: node.clone(),
                 draining: record.is_some_and(|record| record.draining),
                 address: record.and_then(address),
-                problems: note.problems.clone(),
+                problems: note.iter().flat_map(|it| it.problems.clone()).collect(),
             });
             let region = region.clone();
-            notes.insert(MemberName { region, node }, note);
+            notes.extend(note.map(|it| (MemberName { region, node }, it)));
         }
         let regions = self.cx.region_set().regions.keys();
         let regions = regions.map(|it| self.around.regions().status(now, it));
@@ -157,9 +156,21 @@ impl<'a> Answers<'a> {
             survive: None,
             regions: regions.collect(),
             members,
-            other_settings: other_settings(&notes),
+            other_settings: [other_settings(&notes), other_rules(&notes)].concat(),
             singletons: singletons.collect(),
         }
+    }
+
+    /// Returns the digest of each other live member's table of revocations, if it has one.
+    pub(super) fn revocation_digests(&self) -> BTreeMap<HostPort, u64> {
+        let members = self.around.members().all(self.cx.now());
+        let others = members.filter(|(_, it)| it.process != self.around.own().process);
+        let digests = others.filter_map(|(_, member)| {
+            let record = member.record.as_ref()?;
+            let digest = MemberNote::from_bytes(&record.opaque).revocations()?;
+            Some((address(record)?, digest))
+        });
+        digests.collect()
     }
 
     /// Returns a sentence for each name that is overdue, or has trouble with its saved data.

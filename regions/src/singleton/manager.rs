@@ -127,6 +127,7 @@ impl SingletonManager {
                 problems.extend(self.answers(now).problems().into_iter().chain(failbacks));
                 self.membership.set_problems(now, problems);
             }
+            ManagerInput::Access(rules, digest) => self.membership.set_access(now, rules, digest),
             ManagerInput::Lease(resource, epoch, event) => {
                 self.handle_lease(resource, epoch, event);
             }

@@ -3,6 +3,7 @@
 //! The membership is a lease on the node's own name, granted by its region. Under each such lease,
 //! the node announces its record until the region has the newest one.
 
+use crate::access::AccessRules;
 use crate::id::Epoch;
 use crate::lease::{MemberRecord, Outcome, Reply, RequestKind, Time};
 use crate::report::MemberNote;
@@ -44,6 +45,13 @@ impl OwnMembership {
     /// Publishes the problems that an operator should mend on this node.
     pub(super) fn set_problems(&mut self, now: Time, problems: Vec<String>) {
         if self.note.set_problems(problems.into_iter()) {
+            self.record_changed(now);
+        }
+    }
+
+    /// Publishes this node's access rules, and the digest of the revocations that it knows.
+    pub(super) fn set_access(&mut self, now: Time, rules: AccessRules, revocations: u64) {
+        if self.note.set_access(rules, revocations) {
             self.record_changed(now);
         }
     }

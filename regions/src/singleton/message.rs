@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate::{SaveError, StoredState};
 
+use crate::access::AccessRules;
 use crate::config::{HostPort, Overrun};
 use crate::hosting::Shapes;
 use crate::id::{Epoch, MemberName, ProcessId, RegionName, ResourceId};
@@ -27,6 +28,8 @@ pub(crate) enum ManagerInput {
     Hosts(Vec<RegionName>),
     /// The driver has found these problems. Follows [`ManagerCommand::Inspect`].
     Inspected(Vec<String>),
+    /// This node has these access rules, and a table of revocations with this digest.
+    Access(AccessRules, u64),
     /// An event of the lease with this epoch, on this node or on another.
     Lease(ResourceId, Epoch, LeaseEvent),
     /// A search has ended, with this target or with none.

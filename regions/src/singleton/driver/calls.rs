@@ -189,6 +189,18 @@ impl NodeCalls {
         }));
     }
 
+    /// Asks a node for its encoded table of revocations.
+    pub(super) fn revocations_of(
+        &self,
+        node: HostPort,
+    ) -> impl Future<Output = Option<Vec<u8>>> + use<> {
+        let endpoints = Arc::clone(&self.endpoints);
+        async move {
+            let endpoint = endpoints.get(&node, ASK_TIMEOUT).await.ok()?;
+            endpoint.revocations().timeout(ASK_TIMEOUT).await.ok()?
+        }
+    }
+
     /// Runs a call, and gives its result to the manager.
     fn spawn(&self, call: impl Future<Output = ManagerInput> + Send + 'static) {
         let manager = self.manager.clone();

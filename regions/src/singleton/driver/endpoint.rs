@@ -192,6 +192,11 @@ impl ManagerEndpoint {
         self.pass(&resource, epoch, Notice::Passed { cause }).await;
     }
 
+    /// Returns the encoded table of the revocations that this node knows; `None` if it stops.
+    pub(crate) async fn revocations(&mut self) -> Option<Vec<u8>> {
+        Event::ask(&self.manager, Event::Revocations).await
+    }
+
     async fn pass(&self, resource: &str, epoch: u64, notice: Notice) {
         if let Ok(resource) = resource.parse() {
             let event = Event::lease(resource, Epoch(epoch), LeaseEvent::Notice(notice));
@@ -270,6 +275,7 @@ mod tests {
             ("hand_off", 6_418_786_891_214_816_889),
             ("addressed", 909_781_841_645_516_861),
             ("passed", 17_907_952_838_517_321_625),
+            ("revocations", 16_254_082_537_424_751_870),
         ];
         let shard = [
             ("open", 2_585_011_936_071_268_747),

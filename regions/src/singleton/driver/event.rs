@@ -36,6 +36,8 @@ pub(crate) enum Event {
     Plan(Loss, oneshot::Sender<Vec<PlannedMove>>),
     /// Asks for the moves of a singleton, or of all.
     Moves(Option<String>, oneshot::Sender<Vec<Move>>),
+    /// Asks for this node's encoded table of revocations.
+    Revocations(oneshot::Sender<Vec<u8>>),
     /// Asks for this node's view of the cluster.
     Status(oneshot::Sender<Status>),
 }

@@ -16,13 +16,16 @@ use crate::lease::{RegionSet, Time, Timing};
 use crate::persistence::QuorumStore;
 use crate::replica::Replica;
 use crate::report::{
-    ClusterView, Lateness, Status, Trust, UnregisteredNames, catching_up, unheld_names,
+    ClusterView, Lateness, Status, Trust, UnregisteredNames, absent_revocations, catching_up,
+    unheld_names,
 };
 use crate::rpc::{KnownRegions, OwnDisk};
 use crate::sharding::NamedRecords;
 use crate::singleton::answers::Answers;
+use crate::singleton::message::ManagerInput;
 
 use super::calls::NodeCalls;
+use super::revocations::RevocationExchange;
 
 /// The values that the driver shares with the rest of its node.
 pub(crate) struct NodeWatches {
@@ -52,6 +55,7 @@ pub(crate) struct Inspection {
     trust: Trust,
     lateness: Lateness,
     unregistered: UnregisteredNames,
+    revocations: RevocationExchange,
     /// The warning about the disk that the log has.
     disk_warning: Option<&'static str>,
 }
@@ -66,6 +70,7 @@ impl Inspection {
     ) -> Self {
         let probation = (was_member && node.tls.is_some()).then(|| now.after(timing.term));
         Self {
+            revocations: RevocationExchange::new(node.access.clone()),
             node,
             term: timing.term,
             survive,
@@ -91,13 +96,34 @@ impl Inspection {
     pub(super) fn status(&self, answers: &Answers<'_>) -> Status {
         let role = self.node.disk.role();
         let replica = self.node.disk.replica.borrow();
+        let mut status = answers.status();
+        let members = status.members.iter().map(|it| (&it.region, &it.node));
+        let live = members.chain([(&status.region, &status.node)]);
+        let live = live.map(|(region, node)| format!("{region}/{node}"));
+        let absent = absent_revocations(&self.node.access.revocations().table, &live.collect());
+        status.other_settings.extend(absent);
         Status {
             role,
             unapplied: replica.as_ref().map_or(0, Replica::unapplied),
             format: replica.as_ref().map(Replica::format_version),
             survive: self.survive,
-            ..answers.status()
+            ..status
         }
+    }
+
+    /// Returns the facts about access that this node's note should have.
+    pub(super) fn access(&self) -> ManagerInput {
+        let access = &self.node.access;
+        ManagerInput::Access(access.rules(), access.revocations().digest)
+    }
+
+    /// Returns the encoded table of revocations.
+    pub(super) fn revocations(&self) -> Vec<u8> {
+        self.node.access.revocations().bytes.clone()
+    }
+
+    pub(super) fn exchange_revocations(&mut self, answers: &Answers<'_>, calls: &NodeCalls) {
+        self.revocations.review(answers.revocation_digests(), calls);
     }
 
     pub(super) fn publish_readiness(&self, is_member: bool) {

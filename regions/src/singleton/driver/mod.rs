@@ -6,6 +6,7 @@
 //! - `run`: the loop; `event` lists its inputs.
 //! - `actors`: commands about actors and refs; `calls`: commands that reach regions and nodes.
 //! - `inspection`: the facts that only the driver sees, and those that it tells the program.
+//! - `revocations`: fetches the revocations that other nodes know.
 //! - `readiness`: the answer to a readiness probe.
 //! - `endpoint`, `directory`: the actors that other nodes call, and programs outside the cluster.
 
@@ -16,6 +17,7 @@ mod endpoint;
 mod event;
 mod inspection;
 mod readiness;
+mod revocations;
 mod run;
 
 pub(crate) use actors::{HostedActors, RegisteredResource};

@@ -98,7 +98,9 @@ impl ManagerDriver {
                     actors.publish(now, readings, self.manager.validities());
                 }
                 ManagerCommand::PublishView => {
-                    self.inspection.publish_view(&self.manager.answers(now));
+                    let answers = self.manager.answers(now);
+                    self.inspection.publish_view(&answers);
+                    self.inspection.exchange_revocations(&answers, calls);
                 }
                 ManagerCommand::Inspect => {
                     let answers = self.manager.answers(now);
@@ -106,6 +108,7 @@ impl ManagerDriver {
                     problems.extend(actors.problems.review());
                     problems.extend(self.inspection.unregistered(now, &answers));
                     self.manager.handle(now, ManagerInput::Inspected(problems));
+                    self.manager.handle(now, self.inspection.access());
                     self.pass_region_set(now);
                 }
                 ManagerCommand::Exit => return false,
@@ -137,6 +140,7 @@ impl ManagerDriver {
                 drop(done.send(manager.answers(now).moves(name.as_deref())));
             }
             Event::Status(done) => drop(done.send(self.inspection.status(&manager.answers(now)))),
+            Event::Revocations(done) => drop(done.send(self.inspection.revocations())),
             Event::Retire(name, done) => {
                 manager.retire(&name);
                 let _ = done.send(());

@@ -1,0 +1,83 @@
+//! Names the nodes whose access rules differ, and the revocations of absent nodes (Z9). Pure code.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::access::{AccessRules, RevocationTable};
+use crate::id::MemberName;
+
+use super::note::MemberNote;
+use super::problem_report::printable;
+
+/// The most revocations of absent nodes that get a sentence each.
+const ABSENT_NAMES_MAX: usize = 8;
+
+/// Returns a sentence for each way in which nodes differ from the most common access file. A
+/// cluster without any such file has nothing to compare.
+pub(crate) fn other_rules(notes: &BTreeMap<MemberName, MemberNote>) -> Vec<String> {
+    let mut nodes: BTreeMap<Option<AccessRules>, Vec<String>> = BTreeMap::new();
+    for (node, note) in notes {
+        let same = nodes.entry(note.access_rules()).or_default();
+        same.push(node.to_string());
+    }
+    let files = (nodes.iter()).filter(|(rules, _)| matches!(rules, Some(AccessRules::File(_))));
+    let Some((common, with_common)) = files.max_by_key(|(_, nodes)| nodes.len()) else {
+        return Vec::new();
+    };
+    let example = &with_common[0];
+    let others = nodes.iter().filter(|(rules, _)| *rules != common);
+    let sentences = others.filter_map(|(rules, nodes)| {
+        let nodes = nodes.join(", ");
+        Some(match rules {
+            None => format!(
+                "the release of {nodes} is too old to share revocations, or to compare its access file; keep the same file on all nodes, and complete the upgrade"
+            ),
+            Some(AccessRules::NoFile) => format!(
+                "there is no access file on {nodes}, but {example} has one; set cluster.access_file on all nodes"
+            ),
+            Some(AccessRules::File(_)) => format!(
+                "the access file of {nodes} has other rules than that of {example}; give all nodes the same file"
+            ),
+            // Such a node reports its empty file itself.
+            Some(AccessRules::Unknown) => return None,
+        })
+    });
+    sentences.collect()
+}
+
+/// Returns a sentence for each name that only members revoke which are not `live`.
+pub(crate) fn absent_revocations(table: &RevocationTable, live: &BTreeSet<String>) -> Vec<String> {
+    let (present, absent): (Vec<_>, Vec<_>) = table.lists().partition(|it| live.contains(it.0));
+    let mut holders = BTreeMap::new();
+    for (member, names) in absent {
+        // Most lists are equal, and that comparison is far cheaper than a search for each name.
+        if present.iter().all(|(_, listed)| *listed != names) {
+            let is_alone = |name: &&String| !present.iter().any(|it| it.1.contains(*name));
+            holders.extend(names.iter().filter(is_alone).map(|name| (name, member)));
+        }
+    }
+    let sentences = holders.into_iter().map(|(name, member)| {
+        let member = printable(member);
+        format!(
+            "the file of {member} revokes {name:?}, but that node is absent and no live node lists the name; add it to the other files, or allow it again with `quorate unrevoke`"
+        )
+    });
+    sentences.take(ABSENT_NAMES_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_of_an_earlier_release_is_named_only_beside_an_access_file() {
+        let sentences = |rules| {
+            let mut note = MemberNote::new([0; 4]);
+            note.set_access(rules, 0);
+            let notes = [("east/a", note), ("east/b", MemberNote::default())];
+            other_rules(&notes.map(|(node, it)| (node.parse().unwrap(), it)).into())
+        };
+        assert_eq!(sentences(AccessRules::NoFile), [""; 0]);
+        let named = sentences(AccessRules::File(7));
+        assert!(matches!(&named[..], [it] if it.starts_with("the release of east/b is too old")));
+    }
+}
