@@ -44,6 +44,10 @@ impl AuditedCommand {
         Self::new(Right::Change, AuditedAction::new("retire", name))
     }
 
+    pub(super) fn unrevoke(name: &str) -> Self {
+        Self::new(Right::Change, AuditedAction::new("unrevoke", name))
+    }
+
     pub(super) fn move_records(name: &str, store: &str) -> Self {
         let action = AuditedAction::new("move-records", name).detail(store);
         Self {

@@ -243,6 +243,16 @@ impl Inspector {
         });
     }
 
+    /// Ends a revocation that only the files of absent members hold.
+    pub(crate) fn unrevoke(&mut self, name: String, reply: ReplyPort<AdminReply>) {
+        let command = AuditedCommand::unrevoke(&name);
+        self.carry_out(
+            command,
+            reply,
+            |node| async move { node.unrevoke(&name).await },
+        );
+    }
+
     /// As [`answer`](Self::answer), for a command that the audit log records.
     fn carry_out<F>(
         &self,

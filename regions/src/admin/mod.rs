@@ -6,6 +6,7 @@
 //! - `state`: the saved state, the tables and the unsent messages of one actor.
 //! - `backup`: passes the requests of the commands `backup` and `restore` on.
 //! - `regions`: adds and removes regions; `scopes` changes the scope of a name, by `scope_plan`.
+//! - `revocations`: ends a revocation that only absent nodes hold.
 //! - `http`: gives them out over HTTP; `server` accepts connections and finds the role of a token,
 //!   and `tls` has its certificate.
 //! - `audited`: the commands that the audit log records.
@@ -28,6 +29,7 @@ mod plan;
 mod recorder;
 mod records;
 mod regions;
+mod revocations;
 mod scope_plan;
 mod scopes;
 mod server;

@@ -12,7 +12,7 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 use super::inspector::{INSPECTOR, Inspector};
 use super::json::{JsonMove, JsonSettling, JsonStatus, recovery_of};
 use super::{names, recorder, tree};
-use crate::access::{Principal, Right};
+use crate::access::{Principal, Right, WatchedAccess};
 use crate::backup::node::NodeBackups;
 use crate::formation::RegionChange;
 use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId};
@@ -75,6 +75,7 @@ pub(crate) struct NodeParts {
     /// The records of keyed actors and cluster supervisors.
     pub(crate) names: Vec<NamedRecords>,
     pub(crate) backups: NodeBackups,
+    pub(crate) access: WatchedAccess,
     /// Weak, so that an inspector which outlives its node does not keep the data directory open.
     pub(crate) replica: Weak<OwnReplica>,
     pub(crate) regions: Weak<RemoteRegions>,
@@ -154,8 +155,9 @@ impl AdminNode {
     pub(super) async fn status(&self, principal: Option<&Principal>) -> AdminReply {
         let mut status = self.shared_status().await?;
         if principal.is_some_and(|it| !it.has(Right::SeeKeys)) {
-            let members = Arc::make_mut(&mut status).members.iter_mut();
-            for problem in members.flat_map(|it| &mut it.problems) {
+            let status = Arc::make_mut(&mut status);
+            let of_members = status.members.iter_mut().flat_map(|it| &mut it.problems);
+            for problem in of_members.chain(&mut status.other_settings) {
                 *problem = without_users_text(problem);
             }
         }

@@ -86,6 +86,11 @@ pub(super) enum Question {
         /// The singleton, or the name of keyed actors or of a cluster supervisor
         name: String,
     },
+    /// Allow a credential or a token again that only the access files of absent nodes revoke
+    Unrevoke {
+        /// The name, as it stands in `revoked`
+        name: String,
+    },
     /// Hand a singleton to another region
     HandOff {
         /// The singleton

@@ -173,6 +173,14 @@ async fn answer(
             });
             done(printer, retired.await?)
         }
+        Question::Unrevoke { name } => {
+            let first = any_inspector(client, region).await?;
+            let allowed = ask_about_name(client, first, |node| {
+                let name = name.clone();
+                async move { node.unrevoke(name).await }
+            });
+            done(printer, allowed.await?)
+        }
         Question::MoveRecords { name, to } => {
             let begin = |node: ActorRef<Inspector>| {
                 let (name, to) = (name.clone(), to.to_string());

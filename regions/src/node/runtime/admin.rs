@@ -65,6 +65,7 @@ impl Admin {
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
             backups: crate::backup::node::NodeBackups::new(config, resources),
+            access: node.access.clone(),
             regions: Arc::downgrade(&node.regions),
             process: crate::id::ProcessId::new(&node.own_node.name, crate::os::random::u64()),
             replica: Arc::downgrade(self.replica.insert(Arc::new(node.replica.clone()))),

@@ -13,7 +13,7 @@ const READ: &str = "backup operator";
 const CHANGE: &str = "operator";
 
 /// The commands that ask a cluster, and the roles that may. `ROLE` stands for the one that asks.
-const DECISIONS: [(&str, &str); 27] = [
+const DECISIONS: [(&str, &str); 28] = [
     ("discover @regions.toml", "client viewer backup operator"),
     ("status", VIEW),
     ("history lobby", VIEW),
@@ -42,6 +42,7 @@ const DECISIONS: [(&str, &str); 27] = [
     ("add-region east", CHANGE),
     ("remove-region east", CHANGE),
     ("retire none", CHANGE),
+    ("unrevoke none", CHANGE),
     ("drain east/n0", CHANGE),
     ("drain east/n0 --force", CHANGE),
 ];

@@ -20,7 +20,7 @@ pub(super) async fn connect(site: &Site, name: &str, tls: Tls) -> Result<Peer, S
     connected.map_err(|error| error.to_string())
 }
 
-async fn until_closed(peer: &Peer) {
+pub(super) async fn until_closed(peer: &Peer) {
     until("the session's end", async || (!peer.is_up()).then_some(())).await;
 }
 

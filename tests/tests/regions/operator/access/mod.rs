@@ -3,6 +3,7 @@
 //! - `commands`, `http`, `internal`: each role against each command, route and internal actor.
 //! - `clients`: the names of a client, and the refs that it receives or makes up.
 //! - `ends`: revoked and expired credentials, and the user's own authority.
+//! - `revocations`: the revocations in the files of other nodes.
 //! - `mistakes`: files and names that an operator gets wrong; `moves`: regions that stop.
 //! - `audit`: the lines of the audit log; `files`: the modes of the data, and `quorate check`.
 //! - `descriptors`: a process that can open no further file.
@@ -17,6 +18,7 @@ mod http;
 mod internal;
 mod mistakes;
 mod moves;
+mod revocations;
 
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt as _;
