@@ -104,8 +104,14 @@ groups:
       - alert: QuorateCertificateExpires
         expr: quorate_certificate_valid_seconds < 14 * 86400
         annotations:
-          summary: The certificate of {{ $labels.instance }} expires within 14 days.
-          action: Replace the files of [tls]. The node needs no restart.
+          summary: A certificate of {{ $labels.instance }} expires within 14 days.
+          action: Replace the files of [tls] or [admin], as `quorate status` says. The node needs no restart.
+      - alert: QuorateCredentialExpires
+        # People often have credentials for a few hours, and the command warns them.
+        expr: min by (role) (quorate_credential_valid_seconds{role=~"client|backup"}) < 14 * 86400
+        annotations:
+          summary: A credential with the role {{ $labels.role }} is in use, and expires within 14 days.
+          action: Issue a new one. The logs of the nodes have its name, after "a credential in use".
       - alert: QuorateBackupMissing
         # The first two lines find the names that run, and already ran 26 hours ago. A node forgets
         # the time of the last backup when it restarts, so the third line looks back.

@@ -42,6 +42,10 @@ tests:
         values: 0.79x10 0.8x10
       - series: quorate_certificate_valid_seconds{instance="c"}
         values: 1210200-60x30
+      - series: quorate_credential_valid_seconds{role="backup", instance="c"}
+        values: 1210200-60x30
+      - series: quorate_credential_valid_seconds{role="operator", instance="c"}
+        values: 3600-60x30
     alert_rule_test:
       - eval_time: 12m
         alertname: QuorateNoLossLeft
@@ -156,8 +160,17 @@ tests:
         exp_alerts:
           - exp_labels: { instance: c }
             exp_annotations:
-              summary: The certificate of c expires within 14 days.
-              action: Replace the files of [tls]. The node needs no restart.
+              summary: A certificate of c expires within 14 days.
+              action: Replace the files of [tls] or [admin], as `quorate status` says. The node needs no restart.
+      - eval_time: 10m
+        alertname: QuorateCredentialExpires
+      - eval_time: 11m
+        alertname: QuorateCredentialExpires
+        exp_alerts:
+          - exp_labels: { role: backup }
+            exp_annotations:
+              summary: A credential with the role backup is in use, and expires within 14 days.
+              action: Issue a new one. The logs of the nodes have its name, after "a credential in use".
       - eval_time: 10m
         alertname: QuorateDiskFills
       - eval_time: 12m

@@ -7,10 +7,12 @@
 //! - `principal`: one session or HTTP request with its credential. All refusals are decided there.
 //! - `audit`: the lines of the audit log.
 //! - `file`: the access file; `token` reads its tokens, and `watched` reads both again.
+//! - `in_use`: the ends of the credentials that have had sessions lately.
 //! - `revocations`: the names that the file of each member revokes; `saved` keeps them on disk.
 
 mod audit;
 mod file;
+mod in_use;
 mod methods;
 mod principal;
 mod revocations;
@@ -21,6 +23,7 @@ mod watched;
 
 pub(crate) use self::audit::{AuditEntry, AuditResult, AuditedAction};
 pub(crate) use self::file::{AccessRules, matches_dns_name};
+pub(crate) use self::in_use::CredentialUse;
 pub(crate) use self::principal::{ANONYMOUS, Principal};
 pub(crate) use self::revocations::RevocationTable;
 pub(crate) use self::role::{AccessRole, Right, RoleGrant};

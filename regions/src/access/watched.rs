@@ -4,13 +4,15 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use quorate::host::{Mutex, erased, spawn_disk_work};
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::audit::RefusalLines;
 use super::file::{AccessFile, AccessRules, is_among};
+use super::in_use::{CredentialUse, CredentialsInUse};
 use super::principal::Principal;
 use super::revocations::{RevocationTable, RevokedNames};
 use super::role::{AccessRole, RoleGrant};
@@ -29,7 +31,10 @@ pub(crate) struct WatchedAccess {
     saved: Arc<SavedRevocations>,
     known: watch::Receiver<Arc<KnownRevocations>>,
     refusals: Arc<RefusalLines>,
+    in_use: Arc<Mutex<CredentialsInUse>>,
     http_problem: Arc<Mutex<Option<String>>>,
+    /// The time for which the certificate of the HTTP server was valid at its last reading.
+    http_valid_for: Arc<Mutex<Option<Duration>>>,
 }
 
 #[derive(Clone, Default, PartialEq)]
@@ -86,7 +91,9 @@ impl WatchedAccess {
             known: saved.known.subscribe(),
             saved: Arc::new(saved),
             refusals: Arc::default(),
+            in_use: Arc::default(),
             http_problem: Arc::default(),
+            http_valid_for: Arc::default(),
         }
     }
 
@@ -195,6 +202,30 @@ impl WatchedAccess {
         if let Some(problem) = problem.filter(|it| last.as_ref() != Some(it)) {
             tracing::warn!("{problem}");
         }
+    }
+
+    #[cfg(feature = "admin")]
+    pub(crate) fn set_http_valid_for(&self, time: Option<Duration>) {
+        *self.http_valid_for.lock() = time;
+    }
+
+    pub(crate) fn http_valid_for(&self) -> Option<Duration> {
+        *self.http_valid_for.lock()
+    }
+
+    /// Notes a session of a credential. Returns the time for which it was valid at its last use.
+    pub(crate) fn note_use(
+        &self,
+        name: &str,
+        end: SystemTime,
+        used: CredentialUse,
+    ) -> Option<Duration> {
+        self.in_use.lock().insert(name, end, used)
+    }
+
+    /// Returns the time until the first credential of each role ends that is in use.
+    pub(crate) fn credential_ends(&self) -> [(AccessRole, Duration); 4] {
+        self.in_use.lock().review(Instant::now())
     }
 
     /// Completes when the files or the revocations have changed since the last call on this clone.

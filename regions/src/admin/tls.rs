@@ -44,7 +44,9 @@ pub(super) async fn watch(
                     Err(why) => problem = Some(format!("{LAST_STAYS}: {why}")),
                 }
             }
-            let expiry = || expiry_problem(valid_for(&in_use)?, "[admin]", "admin");
+            let left = valid_for(&in_use);
+            access.set_http_valid_for(left);
+            let expiry = || expiry_problem(left?, "[admin]", "admin");
             access.set_http_problem(problem.or_else(expiry));
             tokio::time::sleep(REREAD_INTERVAL).await;
         }

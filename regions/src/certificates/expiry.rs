@@ -8,13 +8,18 @@ const SECONDS_A_DAY: u64 = 24 * 60 * 60;
 
 /// Returns the problem with a certificate that holds for only so long, if that is too short.
 pub(crate) fn expiry_problem(left: Duration, owner: &str, section: &str) -> Option<String> {
-    let when = match left.as_secs().div_ceil(SECONDS_A_DAY) {
-        0 => "has expired".to_owned(),
-        1 => "expires within a day".to_owned(),
-        days @ ..=WARN_DAYS => format!("expires within {days} days"),
-        _ => return None,
-    };
+    let when = near_end(left)?;
     Some(format!(
         "the certificate of {owner} {when}; replace the files of [{section}]"
     ))
+}
+
+/// Returns words such as "expires within 3 days", if the end is near enough for a warning.
+pub(crate) fn near_end(left: Duration) -> Option<String> {
+    match left.as_secs().div_ceil(SECONDS_A_DAY) {
+        0 => Some("has expired".to_owned()),
+        1 => Some("expires within a day".to_owned()),
+        days @ ..=WARN_DAYS => Some(format!("expires within {days} days")),
+        _ => None,
+    }
 }

@@ -27,6 +27,8 @@ use crate::rpc::KnownRegions;
 #[cfg(feature = "cli")]
 pub(crate) use credential::ACTOR_NAME_BYTES_MAX;
 pub(crate) use expiry::expiry_problem;
+#[cfg(feature = "cli")]
+pub(crate) use expiry::near_end;
 pub use files::CertificatesError;
 use files::WatchedFiles;
 #[cfg(feature = "cli")]

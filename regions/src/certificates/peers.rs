@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use quorate::remote::{PeerInfo, SessionTerms};
 
 use crate::access::{
-    ANONYMOUS, AccessRole, AuditedAction, REREAD_INTERVAL, RoleGrant, WatchedAccess,
+    ANONYMOUS, AccessRole, AuditedAction, CredentialUse, REREAD_INTERVAL, RoleGrant, WatchedAccess,
     matches_dns_name,
 };
 use crate::config::TlsConfig;
@@ -14,6 +14,7 @@ use crate::id::{ClusterName, MemberName};
 use crate::os::wall_clock;
 use crate::rpc::{APP, KnownRegions};
 
+use super::expiry::near_end;
 use super::{credential, secret};
 
 /// The first words of each refusal of a credential. A handshake has one code for all denials, so a
@@ -174,7 +175,8 @@ impl Peers {
             let mut access = peers.access.clone();
             loop {
                 let (name, why) = match peers.grant_of(&peer) {
-                    (_, Ok(present)) if present == grant => {
+                    (name, Ok(present)) if present == grant => {
+                        peers.note_use(&peer, &name, grant.role);
                         // The timeout serves the end of the certificate.
                         drop(tokio::time::timeout(REREAD_INTERVAL, access.changed()).await);
                         continue;
@@ -188,6 +190,28 @@ impl Peers {
         SessionTerms {
             guard: Some(principal),
             withdrawn: may_end.then(|| Box::pin(withdrawn) as _),
+        }
+    }
+
+    /// Notes the end of a peer's credential for the metrics, which have no names. So the log names
+    /// each credential once when its end is near.
+    fn note_use(&self, peer: &PeerInfo, name: &str, role: AccessRole) {
+        let Some(end) = peer.certificate_end.filter(|_| !self.is_of_node(peer)) else {
+            return;
+        };
+        let used = CredentialUse {
+            at: tokio::time::Instant::now(),
+            role,
+            valid_for: end.duration_since(wall_clock::now()).unwrap_or_default(),
+        };
+        let earlier = self.access.note_use(name, end, used);
+        let is_logged = earlier.is_some_and(|it| near_end(it).is_some());
+        if let Some(when) = near_end(used.valid_for).filter(|_| !is_logged) {
+            tracing::info!(
+                credential = name,
+                role = role.as_str(),
+                "a credential in use {when}"
+            );
         }
     }
 

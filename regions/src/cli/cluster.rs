@@ -1,5 +1,6 @@
 //! The questions to a running cluster.
 
+use std::io::Write as _;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
@@ -16,6 +17,7 @@ use crate::admin::{
     AdminReply, ChangeOrder, ChangeProgress, FORBIDDEN, INSPECTOR, Inspector, JsonRecords,
     NOT_FOUND, StateRequest, drain, more_helpful, no_answer,
 };
+use crate::certificates::near_end;
 use crate::hosting::UnsentRequest;
 use crate::node::no_inspector;
 use crate::sharding::KeyAction;
@@ -49,15 +51,23 @@ pub(super) async fn ask(config: Config, question: Question, printer: &mut Printe
     failed
 }
 
-/// Connects to the cluster, or prints why that fails.
+/// Connects to the cluster, or prints why that fails. Warns of a credential that ends soon.
 pub(super) async fn connect(config: &Config, printer: &mut Printer<'_>) -> Result<Client, Exit> {
-    Client::connect(config.clone()).await.map_err(|error| {
+    let client = Client::connect(config.clone()).await.map_err(|error| {
         printer.bad(&error);
         match error {
             ClientError::NoNode(_) => Exit::NoCluster,
             ClientError::Certificates(_) | ClientError::Refused(_) => Exit::Problem,
         }
-    })
+    })?;
+    if let Some(when) = client.explorer().valid_for().and_then(near_end) {
+        // Programs read the standard output, and a closed standard error must not stop the command.
+        let _ = writeln!(
+            std::io::stderr(),
+            "Warning: the credential of this command {when}; get a new one."
+        );
+    }
+    Ok(client)
 }
 
 /// Asks the named node, or else any, preferring the file's region, and prints its answer. The error

@@ -54,6 +54,11 @@ impl Explorer {
             .collect()
     }
 
+    /// Returns the time until the credential or the certificate of this process expires.
+    pub(crate) fn valid_for(&self) -> Option<Duration> {
+        self.credentials.tls()?.valid_for()
+    }
+
     /// Returns whether a node has refused this process for its credential. A credential that has
     /// expired, or whose secret the nodes have dropped, fails in the handshake of TLS.
     pub(super) fn is_refusal(&self, error: &ReachError) -> bool {
@@ -62,9 +67,8 @@ impl Explorer {
                 matches!(source, HelloError::Denied { reason } if reason.starts_with(REFUSED_CREDENTIAL))
             }
             ReachError::Connect(ConnectError::Untrusted { reason, .. }) => {
-                let valid_for = self.credentials.tls().and_then(|it| it.valid_for());
                 let has_other_secret = reason.contains("from an authority, or a secret");
-                valid_for == Some(Duration::ZERO)
+                self.valid_for() == Some(Duration::ZERO)
                     || (has_other_secret && self.credentials.is_issued())
             }
             _ => false,

@@ -19,6 +19,7 @@ const REFUSED: &str = "quorate_calls_refused_total";
 const EVICTED: &str = "quorate_actors_evicted_total";
 const INDEX_LAG: &str = "quorate_index_lag_seconds";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
+const CREDENTIAL: &str = "quorate_credential_valid_seconds";
 const ACTOR_PROBLEMS: &str = "quorate_actor_problems";
 
 /// Gives the recorder a text for each metric.
@@ -31,7 +32,14 @@ fn describe() {
         SILENCE,
         "Requests about leases that a region did not answer in time."
     );
-    describe_gauge!(CERTIFICATE, "Time until this node's certificate expires.");
+    describe_gauge!(
+        CERTIFICATE,
+        "Time until the first of this node's certificates expires."
+    );
+    describe_gauge!(
+        CREDENTIAL,
+        "Time until the first credential of this role expires that is in use on this node."
+    );
     describe_gauge!(
         ACTOR_PROBLEMS,
         "Keys or methods of this name that have this kind of problem on this node."
@@ -75,6 +83,13 @@ pub(crate) fn register<'a>(
 
 pub(crate) fn certificate_is_valid_for(time: Duration) {
     gauge!(CERTIFICATE).set(time);
+}
+
+/// Sets the time until the first credential of a role ends. A series cannot be removed, so a role
+/// without credentials gets the longest time for which one can be issued.
+pub(crate) fn credential_is_valid_for(role: &'static str, time: Duration) {
+    const TEN_YEARS: Duration = Duration::from_hours(3_653 * 24);
+    gauge!(CREDENTIAL, "role" => role).set(time.min(TEN_YEARS));
 }
 
 /// Sets the number of a name's keys, or of a type's methods, that have one kind of problem.

@@ -9,8 +9,6 @@ use crate::certificates::expiry_problem;
 use crate::id::RegionName;
 use crate::lease::{Time, majority};
 
-use super::metrics;
-
 #[derive(Default)]
 pub(crate) struct Trust {
     rejection: Option<String>,
@@ -66,16 +64,11 @@ impl Trust {
         let rejection = problems.first().filter(|_| is_cause && !hears_majority);
         self.rejection = rejection.cloned();
         self.probation.take_if(|deadline| *deadline <= now);
-        problems.extend(valid_for.and_then(review_expiry));
+        problems.extend(valid_for.and_then(|it| expiry_problem(it, "this node", "tls")));
         for problem in problems.iter().filter(|it| !self.logged.contains(it)) {
             tracing::warn!("{problem}");
         }
         self.logged.clone_from(&problems);
         problems
     }
-}
-
-fn review_expiry(left: Duration) -> Option<String> {
-    metrics::certificate_is_valid_for(left);
-    expiry_problem(left, "this node", "tls")
 }

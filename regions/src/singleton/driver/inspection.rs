@@ -17,7 +17,7 @@ use crate::persistence::QuorumStore;
 use crate::replica::Replica;
 use crate::report::{
     ClusterView, Lateness, Status, Trust, UnregisteredNames, absent_revocations, catching_up,
-    unheld_names,
+    metrics, unheld_names,
 };
 use crate::rpc::{KnownRegions, OwnDisk};
 use crate::sharding::NamedRecords;
@@ -178,6 +178,7 @@ impl Inspection {
         let regions = regions.map(|(it, why)| (it, why.clone().filter(|_| !answers.hears(it))));
         let regions: Vec<_> = regions.collect();
         let valid_for = self.node.tls.as_ref().and_then(Tls::valid_for);
+        self.record_ends(valid_for);
         problems.extend(
             self.trust
                 .review(now, &regions, answers.hears_majority(), valid_for),
@@ -204,6 +205,19 @@ impl Inspection {
         problems.extend(self.node.names.iter().flat_map(NamedRecords::review));
         problems.extend(catching_up(self.node.records.backlog()));
         problems
+    }
+
+    /// Sets the metrics about the ends of certificates. `valid_for` is that of `[tls]`.
+    fn record_ends(&self, valid_for: Option<Duration>) {
+        let access = &self.node.access;
+        if let Some(first) = valid_for.into_iter().chain(access.http_valid_for()).min() {
+            metrics::certificate_is_valid_for(first);
+        }
+        if self.node.tls.is_some() {
+            for (role, left) in access.credential_ends() {
+                metrics::credential_is_valid_for(role.as_str(), left);
+            }
+        }
     }
 
     /// Names the stored data that no node runs. Without a majority, no name can have a lease.

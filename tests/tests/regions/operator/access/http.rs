@@ -76,6 +76,17 @@ pub(super) fn token(name: &str) -> String {
 
 /// Returns the status code of a request. `None` if the server is not trusted.
 pub(super) async fn ask(site: &Site, at: SocketAddr, route: &str, token: &str) -> Option<u16> {
+    let answer = answer(site, at, route, token).await?;
+    answer.split(' ').nth(1)?.parse().ok()
+}
+
+/// Returns the whole answer to a request.
+pub(super) async fn answer(
+    site: &Site,
+    at: SocketAddr,
+    route: &str,
+    token: &str,
+) -> Option<String> {
     let mut authorities = RootCertStore::empty();
     let authority = CertificateDer::from_pem_file(site.path("admin-ca.pem"));
     authorities
@@ -103,7 +114,7 @@ pub(super) async fn ask(site: &Site, at: SocketAddr, route: &str, token: &str) -
         .read_to_string(&mut answer)
         .await
         .expect("it answers");
-    answer.split(' ').nth(1)?.parse().ok()
+    Some(answer)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

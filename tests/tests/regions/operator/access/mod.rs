@@ -4,6 +4,7 @@
 //! - `clients`: the names of a client, and the refs that it receives or makes up.
 //! - `ends`: revoked and expired credentials, and the user's own authority.
 //! - `revocations`: the revocations in the files of other nodes.
+//! - `expiry`: the warnings before a credential ends.
 //! - `mistakes`: files and names that an operator gets wrong; `moves`: regions that stop.
 //! - `audit`: the lines of the audit log; `files`: the modes of the data, and `quorate check`.
 //! - `descriptors`: a process that can open no further file.
@@ -13,6 +14,7 @@ mod clients;
 mod commands;
 mod descriptors;
 mod ends;
+mod expiry;
 mod files;
 mod http;
 mod internal;
