@@ -62,3 +62,42 @@ fn a_warning_says_which_region_a_node_waits_for() {
         assert_warns(site.node("east", 0), &words).await;
     });
 }
+
+/// Gives the last node of a region of five the name of another node.
+async fn assert_name_is_in_use(other: usize, has_copied_disk: bool) {
+    let configure = |it: quorate_regions::config::ConfigBuilder| it.set("node.records", false);
+    let site = TestCluster::start_with(&[("east", 5)], configure, |node| node).await;
+    let site = site.expect("it starts");
+    let (first, second) = (site.node("east", other), site.node("east", 4));
+    second.lose_disk().await;
+    config_file::set(second, "node.name", &format!("'n{other}'"));
+    if has_copied_disk {
+        let data = |node| std::path::PathBuf::from(config_file::get(node, "node.data_dir"));
+        std::fs::create_dir_all(data(second)).expect("a directory");
+        for file in data(first).read_dir().expect("it exists").flatten() {
+            std::fs::copy(file.path(), data(second).join(file.file_name())).expect("a copy");
+        }
+    }
+    config_file::set(
+        second,
+        "node.records",
+        &config_file::get(first, "node.records"),
+    );
+    let address = config_file::get(first, "node.advertise");
+    let words = format!("the name east/n{other} is in use by a live node at {address}");
+    assert_warns(second, &words).await;
+}
+
+#[test]
+fn a_second_node_of_a_name_is_told_where_the_first_one_runs() {
+    simulate(async || {
+        for other in [1, 3] {
+            assert_name_is_in_use(other, false).await;
+        }
+    });
+}
+
+#[test]
+fn a_node_with_the_copied_directory_of_a_voter_is_told_where_that_voter_runs() {
+    simulate(async || assert_name_is_in_use(1, true).await);
+}
