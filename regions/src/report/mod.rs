@@ -2,6 +2,7 @@
 //!
 //! - `status`: a node's view, with its `problems`, its `regions`, and each member's `note`.
 //! - `actor_problems`: the keys that need an operator; `problem_report` words and logs them.
+//! - `member_facts`: the weight and the note of each member in a status.
 //! - `access_rules`: the nodes whose access files differ.
 //! - `unregistered`: the stored data whose name no node runs.
 //! - `view`: the events between two views; `trust`: problems with certificates.
@@ -18,6 +19,7 @@ mod lateness;
 mod loss;
 #[cfg(feature = "admin")]
 mod may_stop;
+mod member_facts;
 pub(crate) mod metrics;
 mod note;
 mod problem_report;
@@ -40,6 +42,7 @@ pub(crate) use loss::{Loss, PlannedMove};
 pub(crate) use loss::{parse_loss, problems_after};
 #[cfg(feature = "admin")]
 pub(crate) use may_stop::{last_home, losses_by_a_stop};
+pub(crate) use member_facts::MemberFacts;
 pub(crate) use note::{MemberNote, other_settings};
 #[cfg(feature = "cli")]
 pub(crate) use problem_report::steers_terminal;

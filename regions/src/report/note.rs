@@ -1,13 +1,13 @@
 //! The facts that each node publishes about itself in the member table of its region. Pure code.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::access::AccessRules;
 use crate::config::COMMON_SECTIONS;
 use crate::format::{self, FormatVersion};
-use crate::id::MemberName;
+use crate::id::{MemberName, hash};
 
 /// The most problems that a node publishes, and the longest text of each in bytes.
 const PROBLEMS_MAX: usize = 4;
@@ -17,13 +17,18 @@ const PROBLEM_BYTES_MAX: usize = 400;
 /// could not read a note with another field.
 const RULES_AT: usize = COMMON_SECTIONS.len();
 const REVOCATIONS_AT: usize = RULES_AT + 1;
+/// The number of names that the node's program can run. A digest of each of those names follows.
+const HOSTED_AT: usize = REVOCATIONS_AT + 1;
+/// The most such digests. A node with more names lists none, and seems able to run each name.
+const HOSTED_MAX: usize = 64;
 
 /// A node's note in its member record.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MemberNote {
     /// The release of this crate.
     release: String,
-    /// The digests of the [`COMMON_SECTIONS`], of the access rules and of the known revocations.
+    /// The digests of the [`COMMON_SECTIONS`], of the access rules, of the known revocations, and
+    /// of the names that the node can run.
     settings: Vec<u64>,
     /// Sentences about what an operator should mend on this node.
     pub(crate) problems: Vec<String>,
@@ -38,6 +43,28 @@ impl MemberNote {
         };
         note.set_access(AccessRules::Unknown, 0);
         note
+    }
+
+    /// Adds the names, with their scopes, that the program of a new note's node can run.
+    pub(crate) fn with_hosted(mut self, names: &BTreeSet<String>) -> Self {
+        self.settings.push(names.len() as u64);
+        if names.len() <= HOSTED_MAX {
+            self.settings.extend(names.iter().map(|it| name_digest(it)));
+        }
+        self
+    }
+
+    /// Returns false if the node is known to have a program that cannot run a name.
+    pub(super) fn may_host(&self, name: &str) -> bool {
+        let listed = self.settings.get(HOSTED_AT..).and_then(|numbers| {
+            let (count, digests) = numbers.split_first()?;
+            digests.get(
+                ..usize::try_from(*count)
+                    .ok()
+                    .filter(|it| *it <= HOSTED_MAX)?,
+            )
+        });
+        listed.is_none_or(|digests| digests.contains(&name_digest(name)))
     }
 
     /// Returns the node's access rules; `None` if its release does not publish them.
@@ -96,6 +123,11 @@ impl MemberNote {
     }
 }
 
+/// Returns a digest of 28 bits, which takes four bytes of a note.
+fn name_digest(name: &str) -> u64 {
+    hash(&[name]) >> 36
+}
+
 /// Returns a sentence for each node whose file has other common settings than most nodes of its
 /// release.
 pub(crate) fn other_settings(notes: &BTreeMap<MemberName, MemberNote>) -> Vec<String> {
@@ -137,6 +169,9 @@ mod tests {
             problems: vec!["x".repeat(PROBLEM_BYTES_MAX); PROBLEMS_MAX],
             ..note
         };
+        let mut full = full.with_hosted(&(0..HOSTED_MAX).map(|it| it.to_string()).collect());
+        full.set_access(AccessRules::File(u64::MAX), u64::MAX);
+        assert!(full.may_host("7") && !full.may_host("x"));
         assert!(full.to_bytes().len() < crate::lease::RECORD_BYTES_MAX / 2);
     }
 

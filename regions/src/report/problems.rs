@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::config::SurvivalGoal;
-use crate::id::{RegionName, SHARDS};
+use crate::id::{RegionName, SHARDS, name_of};
 use crate::lease::majority;
 
 use super::regions::WARN_PERCENT;
-use super::status::{RegionStatus, Status};
+use super::status::{MemberStatus, RegionStatus, SingletonStatus, Status};
 
 /// The advice for a region that is silent for an unknown reason.
 pub(crate) const CHECK_NETWORK: &str = "check its nodes, and the network to it";
@@ -60,6 +60,7 @@ impl Status {
     }
 
     /// Returns the greatest loss that the cluster survives now; `None` when it may not survive any.
+    /// A loss counts as survived only if another node can run each name that this node has.
     pub fn survives(&self) -> Option<SurvivalGoal> {
         let goals = [SurvivalGoal::Region, SurvivalGoal::Node];
         goals
@@ -89,9 +90,9 @@ impl Status {
         };
         let answering = self.regions.iter().filter(|region| region.answers);
         let mut exposed = answering.filter(|region| region.losses_survived() == 0);
-        let exposed =
-            exposed.find(|region| obstacle.is_some() || ends_singletons(&region.region))?;
-        Some(format!("the region {} has no spare voter", exposed.region))
+        let exposed = exposed.find(|region| obstacle.is_some() || ends_singletons(&region.region));
+        let exposed = exposed.map(|it| format!("the region {} has no spare voter", it.region));
+        exposed.or_else(|| self.name_without_a_spare_node())
     }
 
     fn obstacle_to_the_loss_of_a_region(&self) -> Option<String> {
@@ -100,21 +101,38 @@ impl Status {
             let total = self.regions.len();
             return Some(format!("{answering} of {total} regions answer"));
         }
-        let live: BTreeSet<&RegionName> = self
-            .members
-            .iter()
-            .filter(|member| !member.draining)
-            .map(|member| &member.region)
-            .collect();
-        let mut global = self.singletons.iter();
-        let bound = global.find(|singleton| {
-            let homes = singleton.home.iter().filter(|home| live.contains(home));
-            singleton.resource.scope.region().is_none() && homes.count() < 2
-        })?;
+        let mut names = self
+            .takers()
+            .filter(|(_, it, _)| it.resource.scope.region().is_none());
+        let (name, ..) =
+            names.find(|(.., nodes)| nodes.iter().all(|it| it.region == nodes[0].region))?;
         Some(format!(
-            "{} has live nodes in fewer than two of its home regions",
-            bound.resource
+            "{name} can run in fewer than two of its home regions"
         ))
+    }
+
+    /// Says which name would end with its node.
+    fn name_without_a_spare_node(&self) -> Option<String> {
+        let mut meant_to_run = self.takers().filter(|(_, it, _)| !it.home.is_empty());
+        meant_to_run.find_map(|(name, _, nodes)| match nodes[..] {
+            [] => Some(format!("no live node can run {name}")),
+            [only] => Some(format!("only {}/{} can run {name}", only.region, only.node)),
+            _ => None,
+        })
+    }
+
+    /// Returns each name, its singleton or its first shard, and the members that could take it.
+    fn takers(&self) -> impl Iterator<Item = (String, &SingletonStatus, Vec<&MemberStatus>)> {
+        let mut seen = BTreeSet::new();
+        self.singletons.iter().filter_map(move |singleton| {
+            let name = Some(name_of(&singleton.resource)).filter(|it| seen.insert(it.clone()))?;
+            let at_home = self
+                .members
+                .iter()
+                .filter(|it| singleton.home.contains(&it.region));
+            let nodes = at_home.filter(|it| it.can_take(&name)).collect();
+            Some((name, singleton, nodes))
+        })
     }
 }
 
@@ -167,7 +185,6 @@ mod tests {
     use super::*;
     use crate::id::{ConfigVersion, NodeName, ResourceId, ResourceName};
     use crate::lease::VoterRow;
-    use crate::report::{MemberStatus, SingletonStatus};
 
     /// A cluster of three regions with three voters each, of which these regions do not answer.
     fn status(survive: SurvivalGoal, silent: &[&str]) -> Status {

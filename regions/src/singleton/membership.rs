@@ -4,7 +4,7 @@
 //! the node announces its record until the region has the newest one.
 
 use crate::access::AccessRules;
-use crate::id::Epoch;
+use crate::id::{Epoch, name_of};
 use crate::lease::{MemberRecord, Outcome, Reply, RequestKind, Time};
 use crate::report::MemberNote;
 
@@ -24,8 +24,10 @@ pub(super) struct OwnMembership {
 
 impl OwnMembership {
     pub(super) fn new(around: &Surroundings) -> Self {
+        let hosted = around.own().singletons.iter().filter(|(_, it)| it.can_host);
+        let hosted = hosted.map(|(resource, _)| name_of(resource)).collect();
         Self {
-            note: MemberNote::new(around.own().settings),
+            note: MemberNote::new(around.own().settings).with_hosted(&hosted),
             revision: 0,
             is_announced: false,
             announce_at: None,

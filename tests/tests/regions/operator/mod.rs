@@ -6,6 +6,7 @@ mod catching_up;
 mod certificates;
 mod changes;
 mod keys;
+mod nodes;
 mod records;
 #[cfg(feature = "slow")]
 mod regions;
