@@ -20,6 +20,7 @@ pub(crate) struct JsonStatus {
     pub(crate) configuration: u32,
     pub(crate) role: Option<String>,
     pub(crate) format: Option<u16>,
+    pub(crate) records: Option<bool>,
     pub(crate) survive: Option<String>,
     pub(crate) survives: Option<String>,
     pub(crate) problems: Vec<String>,
@@ -64,6 +65,8 @@ pub(crate) struct JsonMember {
     pub(crate) node: String,
     pub(crate) draining: bool,
     pub(crate) address: Option<String>,
+    pub(crate) release: Option<String>,
+    pub(crate) weight: Option<u32>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -171,6 +174,8 @@ impl From<&Status> for JsonStatus {
             node: member.node.to_string(),
             draining: member.draining,
             address: member.address.as_ref().map(ToString::to_string),
+            release: member.facts().and_then(|it| it.note.release()),
+            weight: member.facts().and_then(|it| it.weight),
         });
         let singletons = status.singletons.iter().map(|singleton| JsonSingleton {
             name: singleton.resource.to_string(),
@@ -193,6 +198,7 @@ impl From<&Status> for JsonStatus {
             configuration: status.config.0,
             role: role.map(str::to_owned),
             format: status.format.map(FormatVersion::number),
+            records: None,
             survive: status.survive.map(SurvivalGoal::as_str).map(str::to_owned),
             survives: status
                 .survives()

@@ -74,6 +74,7 @@ pub(crate) struct NodeParts {
     pub(crate) fail_over_max: Duration,
     /// The records of keyed actors and cluster supervisors.
     pub(crate) names: Vec<NamedRecords>,
+    pub(crate) keeps_records: bool,
     pub(crate) backups: NodeBackups,
     pub(crate) access: WatchedAccess,
     /// Weak, so that an inspector which outlives its node does not keep the data directory open.
@@ -162,6 +163,7 @@ impl AdminNode {
             }
         }
         let mut answer = JsonStatus::from(&*status);
+        answer.records = Some(self.parts()?.keeps_records);
         let may_import = status.config > ConfigVersion::FIRST || status.regions.len() > 1;
         let answering = status.regions.iter().filter(|it| it.answers && may_import);
         let asked: Vec<_> = answering.map(|it| &it.region).collect();

@@ -68,6 +68,8 @@ pub(super) enum Question {
         #[arg(long)]
         json: bool,
     },
+    /// List the live nodes, each with its release, format, weight, records and shards
+    Nodes,
     /// Show the actors of a node
     Tree {
         /// The node, as REGION/NODE

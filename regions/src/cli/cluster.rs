@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
 use super::messages::MessageChoice;
-use super::{Exit, disks, keys, move_records, records, regions};
+use super::{Exit, disks, keys, move_records, nodes, records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
     AdminReply, ChangeOrder, ChangeProgress, FORBIDDEN, INSPECTOR, Inspector, JsonRecords,
@@ -95,6 +95,10 @@ async fn answer(
             Exit::of(&found.problems)
         }
         Question::Status { .. } => show_overview(printer, &ask_overview(client, region).await?),
+        Question::Nodes => {
+            let first = text(any_inspector(client, region).await?.status().await)?;
+            nodes::list(client, &read(&first)?, printer).await
+        }
         Question::Keys {
             name,
             prefix,

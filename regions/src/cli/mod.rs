@@ -9,6 +9,7 @@
 //! - `rights`: the part of `check` about who may do what; `issue` writes a credential.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
 //! - `disks`: asks the nodes that are no members about their disks.
+//! - `nodes`: asks each member about itself.
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
 //! - `keys`: the commands that act on one key; `messages` acts on many unsent messages.
 //! - `regions`: follows the addition and the removal of regions.
@@ -25,6 +26,7 @@ mod issue;
 mod keys;
 mod messages;
 mod move_records;
+mod nodes;
 mod records;
 mod regions;
 mod rights;

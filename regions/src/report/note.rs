@@ -95,6 +95,11 @@ impl MemberNote {
         has_changed
     }
 
+    #[cfg(feature = "admin")]
+    pub(crate) fn release(&self) -> Option<String> {
+        Some(self.release.clone()).filter(|it| !it.is_empty())
+    }
+
     /// Returns whether the node has a release before 0.1.3. All those report 0.1.0, if anything.
     pub(crate) fn is_before_even_shares(&self) -> bool {
         matches!(&*self.release, "" | "0.1.0")

@@ -102,7 +102,10 @@ async fn the_reference_has_every_subcommand() {
     let (_, list) = help.split_once("Commands:\n").unwrap();
     for command in list.lines().map_while(|it| it.split_whitespace().next()) {
         assert!(
-            command == "help" || page.contains(&format!("### `{command} ")),
+            command == "help"
+                || [' ', '`']
+                    .iter()
+                    .any(|end| page.contains(&format!("### `{command}{end}"))),
             "{command}"
         );
     }

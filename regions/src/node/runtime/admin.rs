@@ -64,6 +64,7 @@ impl Admin {
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
+            keeps_records: config.keeps_records(),
             backups: crate::backup::node::NodeBackups::new(config, resources),
             access: node.access.clone(),
             regions: Arc::downgrade(&node.regions),

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 static COUNTER: Name<Counter> = Name::new("counter");
-const FIELDS: [&str; 26] = [
+const FIELDS: [&str; 29] = [
     "address",
     "answers",
     "configuration",
@@ -28,8 +28,10 @@ const FIELDS: [&str; 26] = [
     "name",
     "node",
     "problems",
+    "records",
     "region",
     "regions",
+    "release",
     "role",
     "running",
     "saved_bytes",
@@ -40,6 +42,7 @@ const FIELDS: [&str; 26] = [
     "survive",
     "survives",
     "voters",
+    "weight",
 ];
 const HTTP_PAGE: &str = include_str!("../../../../docs/reference/http.md");
 const METRICS_PAGE: &str = include_str!("../../../../docs/reference/metrics.md");

@@ -1,11 +1,12 @@
-//! The survival goals, which count only nodes that can run a name.
+//! The list of the nodes, and the survival goals, which count only nodes that can run a name.
 
+use quorate_regions::cli::Exit;
 use quorate_regions::config::SurvivalGoal;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, until};
 
-use super::{COUNTER, program, start, until_it_says};
+use super::{COUNTER, ask, program, start, until_it_says};
 use crate::cluster::config_file;
 
 async fn restart_with_key(node: &TestNode, key: &str, value: &str) {
@@ -22,6 +23,26 @@ async fn until_unmet(node: &TestNode, words: &'static str) -> Option<SurvivalGoa
         matches!(&status.problems()[..], [it] if it.contains(words)).then(|| status.survives())
     })
     .await
+}
+
+#[test]
+fn each_node_is_listed_with_its_release_format_weight_records_and_shards() {
+    simulate(async || {
+        let configure = |it: quorate_regions::config::ConfigBuilder| {
+            it.set("node.records", false).set("node.weight", 300)
+        };
+        let cluster = TestCluster::start_with(&[("east", 2)], configure, program).await?;
+        let voter = cluster.node("east", 0);
+        restart_with_key(voter, "node.weight", "0").await;
+        cluster.settle().await?;
+        let (exit, output) = ask(voter, "nodes").await;
+        let release = env!("CARGO_PKG_VERSION");
+        let expected = format!(
+            "east/n0\tleader\t{release}\t5\t0\tyes\t0\neast/n1\tlearner\t{release}\t5\t300\tno\t64\n"
+        );
+        assert_eq!((exit, output), (Exit::Well, expected));
+        Ok(())
+    });
 }
 
 #[test]

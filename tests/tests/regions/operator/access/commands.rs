@@ -13,9 +13,10 @@ const READ: &str = "backup operator";
 const CHANGE: &str = "operator";
 
 /// The commands that ask a cluster, and the roles that may. `ROLE` stands for the one that asks.
-const DECISIONS: [(&str, &str); 28] = [
+const DECISIONS: [(&str, &str); 29] = [
     ("discover @regions.toml", "client viewer backup operator"),
     ("status", VIEW),
+    ("nodes", VIEW),
     ("history lobby", VIEW),
     ("plan --without east", VIEW),
     ("tree east/n0", READ),

@@ -1,0 +1,75 @@
+//! `quorate nodes`: a row for each live node, from the status of each.
+//!
+//! A node knows only the names of its own program, so each is asked for its own shards. A value
+//! that a silent or an old node does not give appears as `?`.
+
+use futures_util::future::join_all;
+
+use super::Exit;
+use crate::Client;
+use crate::admin::INSPECTOR;
+use crate::admin::json::{JsonMember, JsonStatus};
+use crate::id::ShardSets;
+use crate::report::printable;
+use crate::terminal::Printer;
+
+/// Prints the members that the `first` status has. It is a problem if one does not answer.
+pub(super) async fn list(client: &Client, first: &JsonStatus, printer: &mut Printer<'_>) -> Exit {
+    let statuses = join_all(first.members.iter().map(|it| status_of(client, it))).await;
+    let rows = first.members.iter().zip(&statuses).map(|(member, own)| {
+        // A node of an earlier release knows no weight or release, not even its own.
+        let views = statuses.iter().flatten().flat_map(|it| &it.members);
+        let mut views = views.filter(|it| it.region == member.region && it.node == member.node);
+        row(
+            views.find(|it| it.weight.is_some()).unwrap_or(member),
+            own.as_ref(),
+        )
+    });
+    let mut rows: Vec<_> = rows.collect();
+    rows.sort();
+    let head = [
+        "NODE", "ROLE", "RELEASE", "FORMAT", "WEIGHT", "RECORDS", "SHARDS",
+    ];
+    printer.table(head, &rows);
+    if statuses.iter().all(Option::is_some) {
+        Exit::Well
+    } else {
+        Exit::Problem
+    }
+}
+
+async fn status_of(client: &Client, member: &JsonMember) -> Option<JsonStatus> {
+    let name = (member.region.as_str(), member.node.as_str());
+    let node = client.lookup(name, INSPECTOR).await.ok()?;
+    serde_json::from_str(&node.status().await.ok()?.ok()?).ok()
+}
+
+fn row(member: &JsonMember, own: Option<&JsonStatus>) -> [String; 7] {
+    let role = own.map_or("does not answer", |it| it.role.as_deref().unwrap_or("?"));
+    let draining = if member.draining { " (draining)" } else { "" };
+    let records = own.and_then(|it| it.records);
+    [
+        format!("{}/{}", member.region, member.node),
+        format!("{role}{draining}"),
+        cell(member.release.as_deref().map(printable)),
+        cell(own.and_then(|it| it.format)),
+        cell(member.weight),
+        cell(records.map(|it| if it { "yes" } else { "no" })),
+        cell(own.map(shards_held)),
+    ]
+}
+
+fn cell(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "?".to_owned(), |it| it.to_string())
+}
+
+/// Returns the number of shards that the node of a status holds.
+fn shards_held(status: &JsonStatus) -> usize {
+    let sets = ShardSets::among(status.singletons.iter().map(|it| &it.name));
+    let shards = (status.singletons.iter()).filter(|it| sets.label(&it.name).is_some());
+    let holders = shards.filter_map(|it| it.holder.as_ref());
+    let own = (Some(&status.region), Some(&status.node));
+    holders
+        .filter(|it| (it.region.as_ref(), it.node.as_ref()) == own)
+        .count()
+}
