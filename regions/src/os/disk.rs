@@ -18,6 +18,9 @@ use super::simulated_disk::SimulatedDisk;
 
 /// The size of one read of a whole file.
 const SEQUENTIAL_READ_BYTES: usize = 256 << 10;
+/// The size of the kernel's largest folios, which are aligned to it. Linux keeps each folio in its
+/// cache that crosses an end of the range that it should drop.
+const FOLIO_BYTES_MAX: u64 = 2 << 20;
 
 /// A database whose reads return what was written, or fail.
 pub(crate) struct CheckedDatabase {
@@ -41,6 +44,7 @@ impl CheckedDatabase {
             }
             return Self::on(builder, Arc::new(storage));
         }
+        forget_cached(&file, path);
         read_into_cache(&file);
         Self::on(builder, Arc::new(FileBackend::new(file)?))
     }
@@ -69,6 +73,17 @@ impl Deref for CheckedDatabase {
     }
 }
 
+/// Lets the check see what the disk has. After a failed sync, the kernel keeps the bytes that it
+/// could not write, and takes them for written. It drops no dirty page, so the sync comes first.
+fn forget_cached(file: &File, path: &Path) {
+    let length = file.metadata().map_or(0, |it| it.len());
+    if length > 0 && !is_simulated() {
+        // After an error, the check finds out what has reached the disk.
+        drop(file.sync_data());
+        drop_cached(path, 0..length);
+    }
+}
+
 /// Reads a file from start to end, for the kernel's cache. The check follows redb's trees, and
 /// would otherwise wait for the disk at each page. An error is left to that check.
 fn read_into_cache(file: &File) {
@@ -79,10 +94,12 @@ fn read_into_cache(file: &File) {
     }
 }
 
-/// Lets the next read of these bytes reach the disk, instead of the kernel's cache.
+/// Lets a pass through a file reach the disk, instead of the kernel's cache. `bytes` are the next
+/// step of the pass. Drops each window of [`FOLIO_BYTES_MAX`] that begins in them.
 pub(crate) fn drop_cached(path: &Path, bytes: Range<u64>) {
-    if !is_simulated() {
-        platform::drop_cached(path, bytes);
+    let [start, end] = [bytes.start, bytes.end].map(|it| it.next_multiple_of(FOLIO_BYTES_MAX));
+    if start < end && !is_simulated() {
+        platform::drop_cached(path, start..end);
     }
 }
 
@@ -152,4 +169,61 @@ pub(crate) fn is_readable_by_all(dir: &Path) -> bool {
         .flatten()
         .map(|it| it.path());
     has(dir, 0o001) && files.any(|it| it.is_file() && has(&it, 0o004))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILE_BYTES: u64 = 16 << 20;
+
+    /// Returns the bytes that this thread reads from a disk during `work`.
+    fn read_from_disk(work: impl FnOnce()) -> u64 {
+        let total = || {
+            let counters = std::fs::read_to_string("/proc/thread-self/io").ok()?;
+            let mut lines = counters.lines();
+            let bytes = lines.find_map(|it| it.strip_prefix("read_bytes: "))?;
+            bytes.parse().ok()
+        };
+        let before = total().unwrap_or(0);
+        work();
+        total().unwrap_or(0) - before
+    }
+
+    /// Reads a file into the cache as a cold start does. Returns false if the file system has no
+    /// disk, or does not count its reads.
+    fn start_cold(path: &Path) -> bool {
+        let file = File::open(path).unwrap();
+        file.sync_all().unwrap();
+        let length = file.metadata().unwrap().len();
+        platform::drop_cached(path, 0..length);
+        read_from_disk(|| read_into_cache(&file)) > 0
+    }
+
+    #[test]
+    fn the_small_steps_of_a_scrub_read_a_cached_file_from_the_disk() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, vec![7; FILE_BYTES as usize]).unwrap();
+        if !start_cold(file.path()) {
+            return;
+        }
+        let mut step = vec![0; 256 << 10];
+        let read = read_from_disk(|| {
+            for start in (0..FILE_BYTES).step_by(step.len()) {
+                drop_cached(file.path(), start..start + step.len() as u64);
+                file.as_file().read_exact(&mut step).unwrap();
+            }
+        });
+        assert!(read >= FILE_BYTES * 3 / 4, "{read}");
+    }
+
+    #[test]
+    fn the_check_of_a_cached_database_reads_the_disk() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let open = || drop(CheckedDatabase::open(Database::builder(), file.path()).unwrap());
+        open();
+        if start_cold(file.path()) {
+            assert!(read_from_disk(open) > 0);
+        }
+    }
 }
