@@ -115,7 +115,7 @@ pub use crate::storage::{
 pub use crate::checked_file::{CheckedFile, DamagedPage};
 pub use crate::runtime::erased::erased;
 pub use crate::runtime::lock::{Mutex, RwLock};
-pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work};
+pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work, trim_heap};
 pub use crate::runtime::private_files::{create_private_dirs, private_file};
 
 // The texts of errors.

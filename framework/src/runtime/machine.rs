@@ -41,3 +41,13 @@ pub fn parallelism() -> NonZeroUsize {
     }
     std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
 }
+
+/// Gives the free pages of glibc's heap back to the kernel. By itself, glibc returns only those
+/// above the last block in use. Does nothing with another C library.
+pub fn trim_heap() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    // SAFETY: `malloc_trim` takes no pointer, accepts any padding, and locks each arena itself.
+    unsafe {
+        libc::malloc_trim(0);
+    }
+}

@@ -4,13 +4,19 @@
 
 use std::fs::read_to_string;
 use std::path::Path;
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use quorate::host::is_simulated;
+use quorate::host::{is_simulated, trim_heap};
 use rustix::process::{Resource, getrlimit};
 
 /// The time between two readings of the limits, which an orchestrator may change.
 const LIMITS_LAST: Duration = Duration::from_secs(5);
+/// The percentage of its memory from which a process gives freed memory back to the kernel. The
+/// bound on actors ends below it.
+pub(crate) const TRIM_PERCENT: u64 = 75;
+/// The time between two such returns, each of which walks through all free blocks.
+const TRIM_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The bytes that the process has taken, and their limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +35,8 @@ impl MemoryUse {
 pub(crate) struct MemoryGauge {
     /// The limit of the machine or of a control group, and the time of its reading.
     resident_max: Option<(Option<u64>, Instant)>,
+    /// The last thread that has trimmed the heap, and the time of its start.
+    trimming: Option<(JoinHandle<()>, Instant)>,
 }
 
 impl MemoryGauge {
@@ -42,17 +50,41 @@ impl MemoryGauge {
             .take_if(|(_, at)| now >= *at + LIMITS_LAST);
         let (resident_max, _) = *(self.resident_max).get_or_insert_with(|| (resident_max(), now));
         let status = read_to_string("/proc/self/status").ok()?;
-        let limits = [
-            ("RssAnon:", resident_max),
-            ("VmData:", getrlimit(Resource::Data).current),
-            ("VmSize:", getrlimit(Resource::As).current),
-        ];
-        let uses = limits.into_iter().filter_map(|(name, limit)| {
-            let (limit, used) = (limit?, bytes_in(&status, name)?);
-            Some(MemoryUse { used, limit })
-        });
-        uses.max_by_key(|it| it.percent())
+        let memory = nearest_limit(&status, resident_max)?;
+        if memory.percent() >= TRIM_PERCENT {
+            self.trim(now);
+        }
+        Some(memory)
     }
+
+    /// Lets later readings leave out the memory that is free within the heap. A past peak would
+    /// otherwise count until the process ends. The caller holds a lock, so a thread does the work.
+    fn trim(&mut self, now: Instant) {
+        let is_over = |(thread, at): &(JoinHandle<()>, Instant)| {
+            thread.is_finished() && now >= *at + TRIM_INTERVAL
+        };
+        if self.trimming.as_ref().is_none_or(is_over) {
+            let builder = thread::Builder::new().name("quorate-trim".to_owned());
+            self.trimming = builder.spawn(trim_heap).ok().map(|it| (it, now));
+        }
+    }
+}
+
+/// Returns the use of the nearest limit, by the text of `/proc/self/status`.
+fn nearest_limit(status: &str, resident_max: Option<u64>) -> Option<MemoryUse> {
+    let bytes = |name| bytes_in(status, name);
+    // Memory in the swap space has not returned: it is needed again when its actors wake.
+    let taken = bytes("RssAnon:").map(|it| it + bytes("VmSwap:").unwrap_or(0));
+    let limits = [
+        (taken, resident_max),
+        (bytes("VmData:"), getrlimit(Resource::Data).current),
+        (bytes("VmSize:"), getrlimit(Resource::As).current),
+    ];
+    let uses = limits.into_iter().filter_map(|(used, limit)| {
+        let (used, limit) = used.zip(limit)?;
+        Some(MemoryUse { used, limit })
+    });
+    uses.max_by_key(|it| it.percent())
 }
 
 fn resident_max() -> Option<u64> {
@@ -91,6 +123,32 @@ fn bytes_in(list: &str, name: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn memory_in_the_swap_space_has_not_returned() {
+        let status = "RssAnon:\t 300 kB\nVmSwap:\t 500 kB\n";
+        let nearest = nearest_limit(status, Some(1_000 << 10));
+        assert_eq!(nearest.map(MemoryUse::percent), Some(80));
+    }
+
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    #[test]
+    fn freed_memory_returns_while_the_process_is_short_of_it() {
+        const PEAK_BYTES: u64 = 256 << 20;
+        let mut blocks: Vec<_> = (0..PEAK_BYTES >> 12).map(|_| vec![1_u8; 1 << 12]).collect();
+        let status = read_to_string("/proc/self/status").unwrap();
+        let (peak, now) = (bytes_in(&status, "RssAnon:").unwrap(), Instant::now());
+        // The allocator gives back only the memory above its last block.
+        let _kept: Vec<_> = blocks.drain(..).rev().step_by(1_000).collect();
+        let mut gauge = MemoryGauge {
+            resident_max: Some((Some(peak), now)),
+            trimming: None,
+        };
+        while gauge.read(now).unwrap().used > peak - PEAK_BYTES / 4 {
+            assert!(now.elapsed() < Duration::from_mins(1), "it stays resident");
+            thread::sleep(Duration::from_millis(10));
+        }
+    }
 
     #[test]
     fn the_lowest_limit_above_a_process_is_found_in_both_versions_of_control_groups() {

@@ -4,11 +4,11 @@
 //! an actor is the program's business, so the bound is then taken from the number that fills it.
 //! An allocator seldom gives memory back, so only further growth lowers the bound again.
 
-use crate::os::memory::MemoryUse;
+use crate::os::memory::{MemoryUse, TRIM_PERCENT};
 
 /// The percentages of its memory at which a process gets a bound, and loses it.
 const SHORT: u64 = 80;
-const AMPLE: u64 = 75;
+const AMPLE: u64 = TRIM_PERCENT;
 /// From this percentage on, no actor starts beyond the bound.
 const CRITICAL: u64 = 90;
 /// The bound falls by a tenth each time that the process grows by so many percent.
