@@ -2,15 +2,38 @@
 #   promtool test rules examples/operating/alerts_test.yml
 #
 # Wake someone for these alerts, because calls fail already or will after one more fault:
-# QuorateSingletonWithoutHolder, QuorateActorBlocked, QuorateActorsFail, QuorateEntriesFail,
-# QuorateProgramsDisagree, QuorateOverloaded, QuorateNoLossLeft and QuorateReplicaStopped.
+# QuorateAllNodesDown, QuorateSingletonWithoutHolder, QuorateActorBlocked, QuorateActorsFail,
+# QuorateEntriesFail, QuorateProgramsDisagree, QuorateOverloaded, QuorateNoLossLeft and
+# QuorateReplicaStopped.
 # The others can usually wait until the morning.
 #
 # Exclude regions with only one voter from QuorateNoLossLeft, or it will always fire. Exclude the
 # names that your backups skip from QuorateBackupMissing.
+#
+# The rules expect one cluster, which a job named `quorate` scrapes with `honor_labels: true`.
 groups:
   - name: quorate
     rules:
+      - alert: QuorateAllNodesDown
+        # All other rules need the series of a node. This one also fires if discovery finds none.
+        expr: absent(up{job="quorate"} == 1)
+        for: 2m
+        annotations:
+          summary: No node can be scraped, so the cluster is down or no other alert can fire.
+          action: Run `quorate status`. If the nodes run, check the token and the certificate of [admin].
+      - alert: QuorateNodeDown
+        expr: up{job="quorate"} == 0
+        for: 5m
+        annotations:
+          summary: The node {{ $labels.instance }} cannot be scraped.
+          action: Start it. If it runs, check the token and the certificate of [admin].
+      - alert: QuorateProblem
+        # This covers each problem that has no rule of its own. A restart is over before `for` is.
+        expr: max(quorate_problems) > 0
+        for: 10m
+        annotations:
+          summary: The status has had a problem for 10 minutes.
+          action: "`quorate status` says what to do."
       - alert: QuorateNoLossLeft
         # One node may be cut off, so the one that sees most counts.
         expr: max by (region) (quorate_region_losses_survived) == 0

@@ -282,3 +282,41 @@ tests:
             exp_annotations:
               summary: The files of b have not been checked for damage for a week.
               action: Check the speed of its disk. A restart of the node checks the files at once.
+  - interval: 1m
+    input_series:
+      # Node a restarts once, and is lost after 10 min. Node b follows, and then leaves discovery.
+      - series: up{job="quorate", instance="a"}
+        values: 1 0 0 1x6 0x29 stale
+      - series: up{job="quorate", instance="b"}
+        values: 1x19 0x19 stale
+      - series: quorate_problems{instance="b"}
+        values: 0 1 1 0 1x15
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: QuorateNodeDown
+      - eval_time: 15m
+        alertname: QuorateNodeDown
+        exp_alerts:
+          - exp_labels: { job: quorate, instance: a }
+            exp_annotations:
+              summary: The node a cannot be scraped.
+              action: Start it. If it runs, check the token and the certificate of [admin].
+      - eval_time: 21m
+        alertname: QuorateAllNodesDown
+      - eval_time: 22m
+        alertname: QuorateAllNodesDown
+        exp_alerts: &all_down
+          - exp_annotations:
+              summary: No node can be scraped, so the cluster is down or no other alert can fire.
+              action: Run `quorate status`. If the nodes run, check the token and the certificate of [admin].
+      - eval_time: 60m
+        alertname: QuorateAllNodesDown
+        exp_alerts: *all_down
+      - eval_time: 13m
+        alertname: QuorateProblem
+      - eval_time: 14m
+        alertname: QuorateProblem
+        exp_alerts:
+          - exp_annotations:
+              summary: The status has had a problem for 10 minutes.
+              action: "`quorate status` says what to do."
