@@ -24,7 +24,7 @@ const CACHE_BYTES: usize = 512 * 1024;
 const MAGIC_BYTES: usize = 9;
 /// The size of redb's header.
 const HEADER_BYTES: usize = 320;
-/// A new file has a little more than 1 MiB. A file of this size has had data.
+/// A file of this size has had data. A new one has 72 KiB, or about 1 MiB before redb 4.6.
 const USED_BYTES_MIN: usize = 2 * 1024 * 1024;
 
 /// Opens the data file in the directory `path`. Creates both if they do not exist.

@@ -205,7 +205,8 @@ impl RaftLogReader<Types> for Log {
         self.read(half_open(&range), u64::MAX).await
     }
 
-    /// Reads page by page. The entries that wait to be applied may not fit into memory.
+    /// Reads page by page, so that no single read of the disk is long. The engine still collects
+    /// the whole stream, so only the limit on unapplied entries in `rpc_server` bounds the memory.
     async fn entries_stream<R>(
         &mut self,
         range: R,

@@ -37,6 +37,7 @@ use crate::replica::disk::RecordsFile;
 /// The size of committed entries that wait to be applied, at which a replica says it is behind.
 const UNAPPLIED_BYTES_BEHIND: u64 = 8 << 20;
 /// The size at which it takes no more entries. As the next leader, it must first apply them all.
+/// This also bounds memory, because the engine decodes all waiting entries before it applies one.
 const UNAPPLIED_BYTES_MAX: u64 = 32 << 20;
 /// The limit for terms and indexes. No correct replica reaches it, and the engine can still count
 /// on from below it.
