@@ -12,8 +12,8 @@ use crate::id::ClusterName;
 
 const CREDENTIAL_END: &str = ".quorate-credential.internal";
 const ACTOR_END: &str = ".quorate-actor.internal";
-/// The longest actor name that fits into a DNS name of 253 bytes. Nodes skip longer DNS names, so a
-/// client whose only name is too long would seem to have no limit.
+/// The longest actor name that fits into a DNS name of 253 bytes. Nodes skip longer DNS names, and
+/// refuse a client that has no other name.
 #[cfg(feature = "cli")]
 pub(crate) const ACTOR_NAME_BYTES_MAX: usize = 113;
 
@@ -53,6 +53,13 @@ pub(super) fn read(cluster: &ClusterName, names: &[String]) -> Option<(String, O
         Some(RoleGrant { role, names })
     };
     Some((name, grant()))
+}
+
+/// Returns whether a certificate limits its client to names of which none is among the valid DNS
+/// `names`. Such a client would seem to have no limit.
+pub(super) fn has_only_unreadable_names(certificate: &[u8], names: &[String]) -> bool {
+    let mut windows = certificate.windows(ACTOR_END.len());
+    !names.iter().any(|it| it.ends_with(ACTOR_END)) && windows.any(|it| it == ACTOR_END.as_bytes())
 }
 
 fn actor_name(dns_name: &str) -> Option<String> {

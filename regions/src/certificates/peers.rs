@@ -159,6 +159,11 @@ impl Peers {
         let grant = match grant {
             _ if self.has_revoked(peer) => Err("is revoked"),
             _ if peer.certificate_end.is_some_and(has_ended) => Err("has expired"),
+            _ if self.issued(peer).is_some()
+                && credential::has_only_unreadable_names(&peer.certificate, names) =>
+            {
+                Err("is limited to names that are too long for a certificate")
+            }
             grant => grant.ok_or("has no role in this cluster"),
         };
         let grant = grant.map_err(|why| format!("{REFUSED_CREDENTIAL} {name:?} {why}"));

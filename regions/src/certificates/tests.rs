@@ -126,3 +126,25 @@ async fn a_new_secret_is_used_without_a_restart() {
         tokio::time::sleep(std::time::Duration::from_millis(100)).await;
     }
 }
+
+/// The command of release 0.1.3 has issued such credentials.
+#[cfg(feature = "cli")]
+#[tokio::test]
+async fn a_client_whose_only_name_is_too_long_for_a_certificate_is_refused() {
+    use crate::access::{AccessRole, RoleGrant};
+
+    let files = Files::new();
+    files.write("a", &[&generate_secret()]);
+    let (_system, listener) = listen(&files.credentials("shop", "a").await, "east/a").await;
+    let (secret, shop) = (files.0.path().join("a"), "shop".parse().expect("a name"));
+    let end = std::time::UNIX_EPOCH + std::time::Duration::from_hours(1_000 * 365 * 24);
+    let long = "a".repeat(ACTOR_NAME_BYTES_MAX + 1);
+    for (names, is_admitted) in [(vec![long.clone(), "b".into()], true), (vec![long], false)] {
+        let grant = RoleGrant::new(AccessRole::Client, Some(names.into_iter().collect()));
+        let grant = grant.expect("a client may have names");
+        let issued = issue_credential(&secret, (&shop, "web"), &grant, end).await;
+        files.write("web", &[&issued.expect("the secret is valid")]);
+        let connected = connect(&listener, &files.credentials("shop", "web").await, "tool").await;
+        assert_eq!(connected.is_ok(), is_admitted, "{connected:?}");
+    }
+}

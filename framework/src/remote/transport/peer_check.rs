@@ -22,6 +22,9 @@ pub struct PeerInfo {
     pub certificate_end: Option<SystemTime>,
     /// The address of the other end.
     pub address: SocketAddr,
+    /// The certificate as DER. It also has the names that are no valid DNS names.
+    #[doc(hidden)]
+    pub certificate: Vec<u8>,
 }
 
 /// The terms on which a peer has a session. By default it may do everything, for ever.

@@ -210,10 +210,13 @@ impl Connection {
 
     /// Describes the other end, which has named itself in this hello.
     pub(crate) fn peer_info(&self, hello: &Hello, address: SocketAddr) -> PeerInfo {
-        let (certificate_names, certificate_end) = match self {
-            Self::Plain(_) => (Vec::new(), None),
+        let (certificate_names, certificate_end, certificate) = match self {
+            Self::Plain(_) => (Vec::new(), None, Vec::new()),
             #[cfg(feature = "tls")]
-            Self::Tls(connection) => (connection.trust.names(), connection.trust.end()),
+            Self::Tls(connection) => {
+                let trust = &connection.trust;
+                (trust.names(), trust.end(), trust.certificate())
+            }
         };
         PeerInfo {
             node: hello.node.clone(),
@@ -221,6 +224,7 @@ impl Connection {
             certificate_names,
             certificate_end,
             address,
+            certificate,
         }
     }
 

@@ -291,6 +291,11 @@ impl Trust {
         })
     }
 
+    /// Returns the other end's certificate as DER.
+    pub(super) fn certificate(&self) -> Vec<u8> {
+        self.chain.first().map_or_else(Vec::new, |it| it.to_vec())
+    }
+
     /// Returns the time at which the other end's certificate expires.
     pub(super) fn end(&self) -> Option<SystemTime> {
         let end = expiry(self.chain.first()?, &*self.configs.borrow().clients)?;
