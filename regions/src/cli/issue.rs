@@ -44,6 +44,12 @@ pub(super) async fn issue(config: &Config, it: IssueArguments) -> Result<String,
             "a credential holds for at most 10 years, and has at most {NAMES_MAX} names"
         ));
     }
+    if it.valid_for.is_zero() {
+        return Err(
+            "such a credential would have expired already; give --valid-for a longer time"
+                .to_owned(),
+        );
+    }
     let text = (config.access_file()).and_then(|path| std::fs::read_to_string(path).ok());
     let file = text.and_then(|text| AccessFile::parse(&text).ok());
     if file.is_some_and(|file| file.has_revoked(it.name.as_str())) {

@@ -82,7 +82,7 @@ async fn a_credential_that_has_ended_is_not_taken_for_an_outage() {
     site.issue("ann", "--role viewer").await;
     site.write("secret", &generate_secret());
     site.issue("bob", "--role viewer").await;
-    site.issue("eve", "--role viewer --valid-for 0s").await;
+    site.issue("eve", "--role viewer --valid-for 1ns").await;
     site.write("access.toml", "revoked = ['bob']");
     let _cluster = site.start().await;
     for (name, words) in [
@@ -181,4 +181,14 @@ async fn a_name_that_no_certificate_can_hold_is_refused() {
     let (_cluster, ()) = tokio::join!(site.start(), site.issue("web", &options));
     let web = connect(&site, "tool", site.tls("web")).await.unwrap();
     assert!(is_denied(&web.lookup(VAULT).await.unwrap().total().await));
+}
+
+#[tokio::test]
+async fn a_credential_that_would_hold_for_no_time_is_refused() {
+    let words = "issue ann --out - --role viewer --valid-for 0s";
+    let (exit, output) = Site::new().run("", words).await;
+    assert!(
+        exit == Exit::Problem && output.contains("longer"),
+        "{output}"
+    );
 }
