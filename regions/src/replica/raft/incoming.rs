@@ -11,6 +11,7 @@ use openraft::type_config::alias::SnapshotOf;
 use serde::{Deserialize, Serialize};
 
 use crate::lease::Time;
+use crate::os::disk::lacks_descriptor;
 use crate::replica::disk::{NewRecordsFile, RecordsFile, Row};
 
 use super::super::region_state::RegionState;
@@ -149,7 +150,12 @@ impl IncomingSnapshot {
     fn report(&mut self, error: &io::Error) -> RpcRefusal {
         let is_closed = error.kind() == io::ErrorKind::BrokenPipe;
         if !is_closed && !std::mem::replace(&mut self.has_reported, true) {
-            tracing::error!(%error, "this node cannot write the copy of its region's records, and so cannot catch up; make room on its disk, or start it with an empty data directory");
+            let remedy = if lacks_descriptor(error) {
+                "raise the limit of open files, which is LimitNOFILE for systemd"
+            } else {
+                "make room on its disk, or start it with an empty data directory"
+            };
+            tracing::error!(%error, "this node cannot write the copy of its region's records, and so cannot catch up; {remedy}");
         }
         RpcRefusal::Stopped
     }

@@ -95,16 +95,9 @@ impl StateMachine {
     }
 
     async fn checkpoint(&self, _saving: OwnedMutexGuard<()>) {
-        let mut is_logged = false;
-        while let Err(error) = self.write_checkpoint().await {
-            if !lacks_descriptor(&error) {
-                return self.fail("a checkpoint cannot be written", &error);
-            }
-            // A checkpoint opens files only before it changes anything, so it can begin again.
-            if !std::mem::replace(&mut is_logged, true) {
-                tracing::warn!(%error, "a checkpoint waits for a file descriptor; raise the limit of open files, which is LimitNOFILE for systemd");
-            }
-            tokio::time::sleep(DESCRIPTOR_PAUSE).await;
+        // A checkpoint opens files only before it changes anything, so it can begin again.
+        if let Err(error) = with_descriptor(|| self.write_checkpoint()).await {
+            self.fail("a checkpoint cannot be written", &error);
         }
     }
 
@@ -153,13 +146,18 @@ impl StateMachine {
         let region_state = RegionState::restore(&acceptor, (self.clock)())?;
         let _saving = self.saving.lock().await;
         self.check()?;
-        let (file, has_file) = (Arc::clone(self.writer.records()), self.has_stored_rows());
+        let file = Arc::clone(self.writer.records());
+        let create = || {
+            let file = Arc::clone(&file);
+            async { spawn_disk_work(move || file.create()).await? }
+        };
+        let new = match rows {
+            Some(SnapshotRows::Received(new)) => Some(new),
+            Some(SnapshotRows::Own(_)) => return Err(io::ErrorKind::InvalidInput.into()),
+            None if self.has_stored_rows() => Some(with_descriptor(create).await?),
+            None => None,
+        };
         let written = spawn_disk_work(move || {
-            let new = match rows {
-                Some(SnapshotRows::Received(new)) => Some(new),
-                Some(SnapshotRows::Own(_)) => return Err(io::ErrorKind::InvalidInput.into()),
-                None => has_file.then(|| file.create()).transpose()?,
-            };
             let rows = new
                 .map(|new| file.replace(new, &meta, &acceptor))
                 .transpose()?;
@@ -244,6 +242,24 @@ impl StateMachine {
         let rows = rows.map(SnapshotRows::Own);
         let snapshot = SnapshotState { acceptor, rows };
         Some(Snapshot { meta, snapshot })
+    }
+}
+
+/// Repeats a step of a checkpoint for as long as it finds no file descriptor.
+async fn with_descriptor<T, F: Future<Output = io::Result<T>>>(
+    step: impl Fn() -> F,
+) -> io::Result<T> {
+    let mut is_logged = false;
+    loop {
+        match step().await {
+            Err(error) if lacks_descriptor(&error) => {
+                if !std::mem::replace(&mut is_logged, true) {
+                    tracing::warn!(%error, "a checkpoint waits for a file descriptor; raise the limit of open files, which is LimitNOFILE for systemd");
+                }
+            }
+            result => return result,
+        }
+        tokio::time::sleep(DESCRIPTOR_PAUSE).await;
     }
 }
 
