@@ -359,3 +359,32 @@ async fn a_caller_on_another_node_learns_why_a_write_has_failed() {
         assert_eq!(reply, Err(CallError::NotSaved(error)));
     }
 }
+
+static BLOBS: quorate::Table<u32, Vec<u8>> = quorate::Table::new("blobs");
+
+#[actor]
+struct Archive(ActorRef<Audit>);
+
+#[actor]
+impl Archive {
+    #[init]
+    fn open(audit: ActorRef<Audit>) -> Self {
+        Self(audit)
+    }
+
+    #[pipelined]
+    pub async fn tell_and_put(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        self.0.note(1).cast().unwrap();
+        cx.put(BLOBS, &1, &vec![0; 2_000]).await
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cast_does_not_leave_while_the_save_of_its_method_waits_for_room() {
+    let stage = Stage::new().await;
+    let spec = Archive::spec(stage.audit.clone()).reminder_store(stage.store.clone());
+    let archive = stage.system.spawn(spec).await.unwrap();
+    assert_ne!(archive.tell_and_put().await, Ok(Ok(())));
+    settle().await;
+    assert!(stage.seen().is_empty());
+}

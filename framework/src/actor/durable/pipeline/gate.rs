@@ -152,16 +152,21 @@ impl<S, E> Gate<S, E> {
 
     /// Lets all that the running method has collected join (G4).
     pub(super) fn join(&mut self) {
+        self.join_saves();
         let Some(collected) = &mut self.collected else {
             return;
         };
-        if let Some(state) = collected.state.take() {
-            self.unwritten = Some(state);
-            self.joined += 1;
-        }
         let effects = collected.effects.drain(..);
         self.held
             .extend(effects.map(|effect| (self.joined, effect)));
+    }
+
+    /// Lets only the saves of the running method join, because its effects wait for a further one.
+    pub(super) fn join_saves(&mut self) {
+        if let Some(state) = self.collected.as_mut().and_then(|it| it.state.take()) {
+            self.unwritten = Some(state);
+            self.joined += 1;
+        }
     }
 
     pub(super) fn end_method(&mut self) {

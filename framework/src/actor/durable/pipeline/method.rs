@@ -70,8 +70,12 @@ pub(crate) fn flush() -> Option<Flushing> {
 }
 
 #[cold]
-pub(super) fn join_and_wait(pipeline: Arc<Pipeline>) -> Flushing {
+fn join_and_wait(pipeline: Arc<Pipeline>) -> Flushing {
     pipeline.gate.lock().join();
+    wait_until_empty(pipeline)
+}
+
+pub(super) fn wait_until_empty(pipeline: Arc<Pipeline>) -> Flushing {
     if !pipeline.may_begin(false)
         && let Some((actor, method)) = current::handling()
     {

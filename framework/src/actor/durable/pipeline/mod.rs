@@ -130,6 +130,7 @@ impl SaveGate for Pipeline {
     }
 
     fn flush(self: Arc<Self>) -> Flushing {
-        method::join_and_wait(self)
+        self.gate.lock().join_saves();
+        method::wait_until_empty(self)
     }
 }
