@@ -3,8 +3,10 @@
 //! - `sweep`: random saves under all faults and with changing programs.
 //! - `reads`: keys, ranges, pages, places and the delay at a distance.
 //! - `changes`: all that changes rows beside a plain save: fills, deletions, restores and crashes.
+//! - `conversions`: the same for a state whose type has changed.
 
 mod changes;
+mod conversions;
 mod reads;
 #[cfg(feature = "slow")]
 mod sweep;

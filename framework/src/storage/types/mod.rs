@@ -77,6 +77,15 @@ impl StoredTypes {
         shapes.into_iter().map(StoredState::shape_for).collect()
     }
 
+    /// Returns the shapes of the types that a `from` converts.
+    pub fn converted_shapes(&self) -> Vec<u64> {
+        self.readers
+            .iter()
+            .skip(1)
+            .map(|it| it.layout.shape)
+            .collect()
+    }
+
     /// Returns the data in a form that [`StoredState::read`] takes for one of these types.
     ///
     /// # Errors

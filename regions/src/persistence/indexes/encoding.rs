@@ -58,6 +58,11 @@ impl IndexId {
         Self(hash(&[name, &version.to_string(), schema]))
     }
 
+    /// Returns the id that a fill record has once its rows show the converted states of a shape.
+    pub(crate) fn of_conversion(shape: u64) -> Self {
+        Self(hash(&["from", &shape.to_string()]))
+    }
+
     pub(super) fn prefix(self) -> String {
         format!("i{:016x}", self.0)
     }

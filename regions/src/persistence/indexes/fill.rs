@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   the last holder has written the fill record --> its indexes are filled --> final
-//!   any other holder, or another index ---------> a pass --^     ^               ^
+//!   any other holder, index or conversion ------> a pass --^     ^               ^
 //!                                                                '-- a pass with all regions
 //!   a function fails for some state --> its index is not filled, until a pass without a failure
 //! ```
@@ -45,7 +45,12 @@ impl ShardRecords {
     /// Makes the indexes of this program complete, and deletes the rows of all others. `previous`
     /// is the epoch of the holder before this one.
     pub(crate) async fn fill_indexes(self: Arc<Self>, epoch: Epoch, previous: Option<Epoch>) {
-        let wanted: BTreeSet<_> = self.backend.indexes().iter().map(|it| it.id).collect();
+        let indexes = self.backend.indexes().iter();
+        let conversions: BTreeSet<_> = indexes
+            .clone()
+            .flat_map(|it| it.conversions.clone())
+            .collect();
+        let wanted: BTreeSet<_> = indexes.map(|it| it.id).chain(conversions.clone()).collect();
         if wanted.is_empty() {
             self.indexes.filled.send_replace(Some(BTreeSet::new()));
             sleep(REMOVAL_DELAY).await;
@@ -63,7 +68,8 @@ impl ShardRecords {
         }
         let is_trusted =
             |it: &FillRecord| Some(it.epoch) == previous || Mutation::TrustsAnyFill.is_planted();
-        let last = stored.filter(is_trusted);
+        // A new conversion changes the rows of states that no save has changed.
+        let last = stored.filter(|it| is_trusted(it) && it.filled.is_superset(&conversions));
         let record = FillRecord {
             epoch,
             is_final: last

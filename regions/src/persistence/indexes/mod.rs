@@ -44,6 +44,8 @@ type MakeRows = dyn Fn(&StoredState) -> Result<Rows, String> + Send + Sync;
 pub(crate) struct IndexFunction {
     pub(crate) name: &'static str,
     pub(crate) id: IndexId,
+    /// Stand for the earlier types of the state that this program converts (X5).
+    pub(crate) conversions: Vec<IndexId>,
     pub(crate) rows: Arc<MakeRows>,
 }
 

@@ -95,7 +95,8 @@ impl<K: TableKey, V: Storable> Index<K, V> {
     }
 
     /// Sets the version. Raise it when the function gives other rows for the same state, so that
-    /// the index is filled anew. Another type of key or value has that effect by itself.
+    /// the index is filled anew. Another type of key or value has that effect by itself, and so has
+    /// a new `#[saved(from = OldState)]`.
     #[must_use]
     pub const fn version(mut self, version: u32) -> Self {
         self.version = version;
@@ -131,9 +132,11 @@ impl<K: TableKey, V: Storable> Index<K, V> {
             }
             Ok(encoded)
         };
+        let shapes = StoredTypes::of_state::<A>().converted_shapes();
         IndexFunction {
             name: self.name,
             id: self.id(),
+            conversions: shapes.into_iter().map(IndexId::of_conversion).collect(),
             rows: Arc::new(move |saved| {
                 let caught = catch_unwind(AssertUnwindSafe(|| encoded_rows(saved)));
                 caught.unwrap_or_else(|_| Err("has panicked; the log has the place".to_owned()))
