@@ -23,7 +23,7 @@ pub use self::values::{
     decode_reply_of, encode_reply_of,
 };
 pub use crate::actor::context::Context;
-pub use crate::actor::durable::{HasSavedField, SavedField, load_field};
+pub use crate::actor::durable::{HasSavedField, SavedField, encode_field, load_field};
 pub use crate::actor::handler::Handler;
 pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::raw_ref::RawRef;

@@ -132,6 +132,9 @@ impl SavedField {
                         __actor.#member = ::quorate::__private::load_field::<Self, #own>(__system, __saved)?;
                         ::core::result::Result::Ok(())
                     },
+                    encode: |__actor| {
+                        ::quorate::__private::encode_field::<Self, #own>(__actor.map(|__actor| &__actor.#member))
+                    },
                 });
         }
     }

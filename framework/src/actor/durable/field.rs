@@ -1,10 +1,11 @@
 //! [`SavedField`]: the state of an actor as a field of its struct, which the framework sets.
 
 use std::fmt;
+use std::sync::Arc;
 
 use super::{Stateful, decode};
 use crate::actor::Actor;
-use crate::actor::context::Context;
+use crate::actor::context::{AnyContext, Context};
 use crate::actor::start::spec::{ChildSpec, Start, StartFuture};
 use crate::actor::start::start_fn::StartFn;
 use crate::actor::system::System;
@@ -20,6 +21,20 @@ pub struct SavedField<A> {
     pub schemas: &'static [&'static Schema],
     /// Calls [`load_field`] for the field.
     pub load: fn(&mut A, &System, Option<StoredState>) -> Result<(), ExitReason>,
+    /// Calls [`encode_field`] for the field of an actor, or else for the default of its type.
+    pub encode: fn(Option<&A>) -> Option<StoredState>,
+}
+
+/// The knowledge about a field that its record does not have.
+#[derive(Default)]
+pub(super) enum FieldOrigin {
+    /// A restart gives the field the state of the record, or else its default.
+    #[default]
+    Record,
+    /// An `#[init]` has made this of the record's state, and no state was saved since.
+    Init(StoredState),
+    /// The state was deleted, and none was saved since.
+    Forgotten { is_checked: bool },
 }
 
 /// An actor whose `#[saved]` field has the type `S`.
@@ -44,6 +59,69 @@ pub fn load_field<A: HasSavedField<S>, S: Storable>(
     Ok(decode::<A, S>(system, saved)?.unwrap_or_else(A::first_state))
 }
 
+/// Returns the stored form of a field's value, or else that of its default.
+pub fn encode_field<A: HasSavedField<S>, S: Storable>(value: Option<&S>) -> Option<StoredState> {
+    StoredState::try_of(value.unwrap_or(&A::first_state())).ok()
+}
+
+/// Warns if the field still has the data that its method has just deleted.
+pub(crate) fn check_forgotten<A: Actor>(actor: &A, cx: &mut Context<A>) {
+    if const { A::SAVED_FIELD.is_some() }
+        && let Some(field) = A::SAVED_FIELD
+    {
+        (cx.any()).check_forgotten(&|| (field.encode)(Some(actor)) == (field.encode)(None));
+    }
+}
+
+/// Warns if an actor without a stored state ends with changes in its field.
+pub(crate) fn check_ever_saved<A: Actor>(actor: &A, cx: &mut Context<A>) {
+    if const { A::SAVED_FIELD.is_some() }
+        && let Some(field) = A::SAVED_FIELD
+    {
+        (cx.any()).check_ever_saved(&|is_own| (field.encode)(is_own.then_some(actor)));
+    }
+}
+
+impl AnyContext<'_> {
+    fn check_forgotten(&mut self, is_default: &dyn Fn() -> bool) {
+        if let Some(durable) = self.durable()
+            && let FieldOrigin::Forgotten { is_checked } = durable.field_origin()
+            && !std::mem::replace(is_checked, true)
+            && !is_default()
+        {
+            self.warn_of_field(
+                "an actor goes on after `forget`, and its `#[saved]` field still has the data, \
+                 which its next save brings back; set the field to its default, or call `cx.stop()`",
+            );
+        }
+    }
+
+    /// `encode` returns the actor's own value for true, and the default for false.
+    fn check_ever_saved(&mut self, encode: &dyn Fn(bool) -> Option<StoredState>) {
+        let Some(durable) = self.durable().filter(|it| it.record().state().is_none()) else {
+            return;
+        };
+        let is_changed = match durable.field_origin() {
+            FieldOrigin::Record => encode(true) != encode(false),
+            FieldOrigin::Init(first) => encode(true).as_ref() != Some(first),
+            FieldOrigin::Forgotten { .. } => false,
+        };
+        if is_changed {
+            self.warn_of_field(
+                "an actor has ended with changes in a `#[saved]` field that it has never saved, so \
+                 they are lost; call `cx.save` in the methods that change the field",
+            );
+        }
+    }
+
+    fn warn_of_field(&self, text: &'static str) {
+        if self.is_first_warning(text, "") {
+            let actor = self.header().type_name();
+            tracing::warn!(target: "quorate::exit", actor, "{text}");
+        }
+    }
+}
+
 /// Gives the field the value that a restart would load after all saves so far.
 pub(crate) fn reset_field<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
     if const { A::SAVED_FIELD.is_some() }
@@ -58,7 +136,7 @@ fn set_field<A: Actor>(actor: &mut A, cx: &Context<A>) -> Result<(), ExitReason>
     let Some((field, durable)) = A::SAVED_FIELD.zip(cx.durable_ref()) else {
         return Ok(());
     };
-    (field.load)(actor, cx.system(), durable.record().state().cloned())
+    (field.load)(actor, cx.system(), durable.state_of_restart().cloned())
 }
 
 impl<A: Actor> ChildSpec<A> {
@@ -70,7 +148,19 @@ impl<A: Actor> ChildSpec<A> {
         A: HasSavedField<S>,
         F: for<'c> Fn(&'c mut Context<A>, S) -> StartFuture<'c, A> + Send + Sync + 'static,
     {
-        Self::with_saved_state(move |cx, saved| start(cx, saved.unwrap_or_else(A::first_state)))
+        let start = Arc::new(start);
+        Self::with_saved_state(move |cx, saved| {
+            let start = Arc::clone(&start);
+            Box::pin(async move {
+                let started = start(cx, saved.unwrap_or_else(A::first_state)).await?;
+                if let (Start::Ready(actor), Some(field)) = (&started, A::SAVED_FIELD)
+                    && let Some((durable, first)) = cx.durable().zip((field.encode)(Some(actor)))
+                {
+                    *durable.field_origin() = FieldOrigin::Init(first);
+                }
+                Ok(started)
+            })
+        })
     }
 }
 

@@ -35,8 +35,8 @@ pub use self::effects::{
 };
 pub(crate) use self::events::{EventPage, LiveEvent, NoEvents};
 pub use self::events::{Events, InvalidPosition, Position};
-pub(crate) use self::field::reset_field;
-pub use self::field::{HasSavedField, SavedField, load_field};
+pub use self::field::{HasSavedField, SavedField, encode_field, load_field};
+pub(crate) use self::field::{check_ever_saved, check_forgotten, reset_field};
 pub(crate) use self::parts::Durable;
 pub(crate) use self::reminders::{Alarm, ErasedReader};
 pub use self::saving::Saving;

@@ -5,11 +5,12 @@
 use std::sync::Arc;
 
 use super::events::Feeds;
+use super::field::FieldOrigin;
 use super::pipeline::{self, GateWriter, Pipeline};
 use super::reminders::{ReminderRunner, alarm_causes};
 use super::{Alarm, ErasedReader};
 use crate::actor::start::watch::HookWatch;
-use crate::actor::turn::TurnRecord;
+use crate::actor::turn::{FieldForm, TurnRecord};
 use crate::header::exit::ExitReason;
 use crate::storage::{
     AttemptAnswer, Change, Contents, OpenRecord, Receipts, ReceivedAttempt, SaveError, StoredState,
@@ -28,6 +29,9 @@ pub(crate) struct Durable {
     writer: Option<GateWriter>,
     /// Whether a start runs that has not seen the saved state, and so must not replace it.
     awaits_field: bool,
+    field_origin: FieldOrigin,
+    /// Whether the `#[init]` runs.
+    pub(crate) is_starting: bool,
 }
 
 impl Durable {
@@ -41,6 +45,8 @@ impl Durable {
             watch: HookWatch::default(),
             writer: None,
             awaits_field: false,
+            field_origin: FieldOrigin::Record,
+            is_starting: false,
         }
     }
 
@@ -50,6 +56,16 @@ impl Durable {
         self.record.load().await?;
         self.receipts.close();
         Ok(self.record.state().cloned())
+    }
+
+    /// Loads the state for an `#[init]`, of an actor that keeps its state in this form.
+    pub(crate) async fn begin_start(
+        &mut self,
+        form: FieldForm,
+    ) -> Result<Option<StoredState>, ExitReason> {
+        self.turn.begin_start(form);
+        (self.field_origin, self.is_starting) = (FieldOrigin::Record, true);
+        self.load().await
     }
 
     /// Refuses a save of the actor's own code that would lose data.
@@ -74,7 +90,7 @@ impl Durable {
     }
 
     pub(super) fn write_without_receipt(&mut self, changes: Vec<Change>) -> Storing<Contents> {
-        self.feeds.collect(&changes);
+        self.note_changes(&changes);
         let gate = pipeline::running().map(|it| it as _);
         self.record.write(changes, self.reminders.serving(), gate)
     }
@@ -82,18 +98,45 @@ impl Durable {
     /// Keeps these changes for the write that has the reply of the running method.
     pub(super) fn stage(&mut self, changes: Vec<Change>) -> Storing<Contents> {
         self.receipts.save_reply();
-        self.feeds.collect(&changes);
+        self.note_changes(&changes);
         self.record.stage(changes, self.reminders.serving())
     }
 
-    /// Takes the result of a write. Returns whether the alarm must be set again.
+    fn note_changes(&mut self, changes: &[Change]) {
+        self.feeds.collect(changes);
+        self.field_origin = match changes.first() {
+            Some(Change::State(_)) => FieldOrigin::Record,
+            Some(Change::Forget) => FieldOrigin::Forgotten { is_checked: false },
+            _ => return,
+        };
+    }
+
+    /// Returns the state that the `#[saved]` field would have after a restart.
+    pub(super) fn state_of_restart(&self) -> Option<&StoredState> {
+        match &self.field_origin {
+            FieldOrigin::Init(first) => Some(first),
+            FieldOrigin::Record | FieldOrigin::Forgotten { .. } => self.record.state(),
+        }
+    }
+
+    pub(super) fn field_origin(&mut self) -> &mut FieldOrigin {
+        &mut self.field_origin
+    }
+
+    /// Takes the result of a write. Returns whether the loop has work after the method: to set the
+    /// alarm again, or to look at the field of a state that was deleted.
     pub(super) fn accept(&mut self, saved: Contents, is_staged: bool) -> bool {
         let causes = alarm_causes(&self.record);
         self.record.accept(saved);
         if !is_staged {
             self.feeds.publish(self.record.history());
         }
+        let is_unchecked = matches!(
+            self.field_origin,
+            FieldOrigin::Forgotten { is_checked: false }
+        );
         alarm_causes(&self.record) != causes
+            || (is_unchecked && self.turn.facts.form == FieldForm::Saved)
     }
 
     /// Makes a write without which the actor can go on. A store that is full must not keep a

@@ -15,6 +15,7 @@ use crate::actor::turn::LastSave;
 use crate::header::exit::log_failure;
 use crate::header::{Header, current};
 use crate::message::form::Form;
+use crate::message::schema::Schema;
 use crate::mutations::ActorMutation;
 use crate::storage::{
     Change, Contents, DueTime, EntryChange, SaveError, SavedMessage, Storing, millis, millis_of,
@@ -67,6 +68,12 @@ impl<'c, A: Actor> Saving<'c, A> {
     #[doc(hidden)]
     pub fn system(&self) -> &System {
         self.cx.system()
+    }
+
+    /// Returns the context that this borrows.
+    #[doc(hidden)]
+    pub fn context(&self) -> &Context<A> {
+        self.cx
     }
 
     pub(super) fn with_reply(mut self) -> Self {
@@ -129,6 +136,12 @@ impl<'c, A: Actor> Saving<'c, A> {
         if name.len() > NAME_BYTES_MAX {
             let why = format!("the name of a reminder has at most {NAME_BYTES_MAX} bytes");
             return self.with(Err(SaveError::Failed(why)));
+        }
+        if let Some(method) = A::WIRE
+            .zip(M::WIRE)
+            .and_then(|(all, own)| all.method(own.id))
+        {
+            self.cx.any().check_reminder(M::NAME, method.arguments);
         }
         let message = SavedMessage::of(&message(&self.cx.me()).into_parts().1, Form::Refused);
         let message = message.map_err(|error| {
@@ -287,6 +300,16 @@ impl Write {
 }
 
 impl AnyContext<'_> {
+    /// Warns of a reminder that will fail as soon as its arguments have a ref.
+    fn check_reminder(&self, method: &'static str, arguments: &Schema) {
+        let text = "the arguments of a reminder can have an `ActorRef`, with which its save fails; \
+                    pass the key or the name of that actor, or keep the ref in the saved state";
+        if arguments.has_ref() && self.is_first_warning(text, method) {
+            let actor = self.header().type_name();
+            tracing::warn!(target: "quorate::exit", actor, method, "{text}");
+        }
+    }
+
     /// Makes a write of the framework's own, as a [`Saving`] does.
     pub(crate) async fn write(&mut self, changes: Vec<Change>) -> Result<(), SaveError> {
         self.finish(Write::new(changes)).await

@@ -38,16 +38,18 @@ impl<A: Actor> Loader<A> {
         Box::pin(async move {
             let reader = const { &(SavedMessage::read::<A> as ReadMessage<A>) };
             let durable = cx.durable_in(store, reader);
-            durable
-                .turn_mut()
-                .begin_start(const { FieldForm::of::<A>() });
-            let saved = durable.load().await?;
+            let saved = durable.begin_start(const { FieldForm::of::<A>() }).await?;
             cx.reset_alarm();
             start_writer(cx, store);
-            if attempts::is_woken_at_risk(cx.durable_ref()) {
-                return Box::pin(attempts::count_and_start(cx, |cx| start(cx, saved))).await;
+            let started = if attempts::is_woken_at_risk(cx.durable_ref()) {
+                Box::pin(attempts::count_and_start(cx, |cx| start(cx, saved))).await
+            } else {
+                start(cx, saved).await
+            };
+            if let Some(durable) = cx.durable() {
+                durable.is_starting = false;
             }
-            start(cx, saved).await
+            started
         })
     }
 }

@@ -15,8 +15,8 @@ const COUNTED_MAX: usize = 16_384;
 pub(crate) struct Repetitions {
     /// The attempts that have begun, by the hash of a message that is not handled yet.
     attempts: Mutex<BTreeMap<u64, u32>>,
-    /// The types and methods of the warnings so far.
-    warned: Mutex<BTreeSet<(&'static str, &'static str, TurnWarning)>>,
+    /// The warnings so far, each by its topic and by the objects that it is about.
+    warned: Mutex<BTreeSet<[&'static str; 3]>>,
 }
 
 impl<A: Actor> Context<A> {
@@ -48,9 +48,20 @@ impl Repetitions {
     pub(crate) fn end(&self, message: u64) {
         self.attempts.lock().remove(&message);
     }
+
+    /// Returns true the first time that it is asked about these words.
+    pub(crate) fn is_first_warning(&self, words: [&'static str; 3]) -> bool {
+        self.warned.lock().insert(words)
+    }
 }
 
 impl AnyContext<'_> {
+    /// Returns true once for each topic, type of actor and `part` of that type, such as a method.
+    pub(crate) fn is_first_warning(&self, topic: &'static str, part: &'static str) -> bool {
+        let words = [topic, self.header().type_name(), part];
+        self.system().repetitions().is_first_warning(words)
+    }
+
     pub(super) fn warn(&self, warning: TurnWarning) {
         static LIMITER: LogLimiter = LogLimiter::new();
         let (actor, method) = (self.header().type_name(), self.header().handling());
@@ -70,13 +81,7 @@ impl AnyContext<'_> {
                  port or a pipe open, whose work may be lost; save a reminder for that work first"
             }
         };
-        let is_first = self
-            .system()
-            .repetitions()
-            .warned
-            .lock()
-            .insert((actor, method, warning));
-        if is_first {
+        if self.is_first_warning(text, method) {
             tracing::warn!(target: "quorate::exit", actor, method, "{text}");
         }
     }

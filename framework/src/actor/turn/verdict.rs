@@ -126,7 +126,7 @@ pub(crate) enum Continuation {
     FailExcused,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TurnWarning {
     /// Nobody gets the method's error.
     LostError,

@@ -27,3 +27,18 @@ pub type SchemaField = (&'static str, bool, &'static Schema);
 /// The name of a variant, its tag in archives, and its fields. Without a tag of its own, a variant
 /// has the one after that of its predecessor, or 0.
 pub type SchemaVariant = (&'static str, Option<u8>, &'static [SchemaField]);
+
+impl Schema {
+    /// Returns whether a value of this type can contain a ref to an actor.
+    pub(crate) fn has_ref(&self) -> bool {
+        let in_fields = |fields: &[SchemaField]| fields.iter().any(|it| it.2.has_ref());
+        match self {
+            Self::Actor(_) => true,
+            Self::Word(_) | Self::Opaque(_) => false,
+            Self::Array(_, element) => element.has_ref(),
+            Self::Of(_, types) | Self::Arguments(_, types) => types.iter().any(|it| it.has_ref()),
+            Self::Struct(fields) => in_fields(fields),
+            Self::Enum(variants) => variants.iter().any(|it| in_fields(it.2)),
+        }
+    }
+}

@@ -108,6 +108,12 @@ pub trait StateStore: Send + Sync + 'static {
     fn note_undelivered(&self, _problem: Option<&str>) -> bool {
         false
     }
+
+    /// Returns the time without a save after which the store's owner deletes the state.
+    #[doc(hidden)]
+    fn lifetime(&self) -> Option<std::time::Duration> {
+        None
+    }
 }
 
 /// The indexes of one actor, which the owner of its store keeps.

@@ -203,3 +203,42 @@ fn the_last_hook_does_not_save_the_changes_of_a_message_that_comes_again() {
         assert_eq!(store.load().await, Ok(Some(StoredState::of(&3_u64))));
     });
 }
+
+/// Begins with credits, and gives more to a state that has none left.
+#[actor]
+struct Trial(#[saved] u64);
+
+#[actor]
+impl Trial {
+    #[init]
+    fn open(#[saved] credits: u64) -> Self {
+        Self(if credits == 0 { 100 } else { credits })
+    }
+
+    pub async fn spend(&mut self, credits: u64, cx: &mut Context<Self>) -> Result<u64, String> {
+        self.0 = self.0.checked_sub(credits).ok_or("too few")?;
+        cx.save(&self.0).await.map_err(|it| it.to_string())?;
+        Ok(self.0)
+    }
+
+    pub async fn close(&mut self, cx: &mut Context<Self>) -> Refusal {
+        cx.forget().await.unwrap();
+        Err(String::new())
+    }
+}
+
+#[test]
+fn an_error_keeps_the_work_of_init_until_the_first_save_or_deletion() {
+    run(async {
+        for store in [MemoryStore::default(), store_with(0_u64).await] {
+            let trial = start(Trial::spec(), &store).await;
+            for left in [99, 98] {
+                trial.spend(1_000).await.unwrap().unwrap_err();
+                assert_eq!(trial.spend(1).await, Ok(Ok(left)));
+            }
+        }
+        let trial = start(Trial::spec(), &MemoryStore::default()).await;
+        trial.close().await.unwrap().unwrap_err();
+        assert_eq!(trial.spend(0).await, Ok(Ok(0)));
+    });
+}

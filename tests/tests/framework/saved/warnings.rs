@@ -72,3 +72,90 @@ fn kept_fields_open_work_and_a_cut_pipe_are_each_reported_once() {
     let count = r#"quorate_lost_messages_total{actor="Clerk",reason="pipe"} 1"#;
     assert!(metrics.render().lines().any(|it| it == count));
 }
+
+#[actor]
+#[derive(Default)]
+struct Tags(#[saved] Vec<u8>);
+
+#[actor(name = "Tags")]
+impl Tags {
+    pub async fn add(&mut self, saves: bool, cx: &mut Context<Self>) {
+        self.0.push(1);
+        if saves {
+            cx.save(&self.0).await.unwrap();
+        }
+    }
+
+    pub async fn erase(&mut self, clears: bool, stops: bool, cx: &mut Context<Self>) {
+        self.0.retain(|_| !clears);
+        cx.forget().await.unwrap();
+        if stops {
+            cx.stop();
+        }
+    }
+
+    pub async fn plan(&self, cx: &mut Context<Self>) {
+        let later = Duration::from_hours(1);
+        cx.remind("tell", |me| me.tell(None), later).await.unwrap();
+    }
+
+    pub fn tell(&self, _other: Option<ActorRef<Tags>>) {}
+}
+
+/// Returns the warnings about two actors that each get these calls, and then stop.
+fn warnings_of(calls: impl AsyncFn(&ActorRef<Tags>)) -> Vec<String> {
+    let (log, _guard) = LogCapture::install(Level::WARN);
+    quorate::testing::run(async move {
+        let system = System::new("office");
+        for _ in 0..2 {
+            let spec = Tags::spec().store(MemoryStore::default());
+            calls(
+                &system
+                    .spawn(spec.restart(Restart::Temporary))
+                    .await
+                    .unwrap(),
+            )
+            .await;
+        }
+        sleep(Duration::from_secs(1)).await;
+        system.shutdown().await.unwrap();
+    });
+    log.take()
+}
+
+#[test]
+fn a_field_that_outlives_its_deletion_or_is_never_saved_is_reported_once() {
+    if run_alone(a_field_that_outlives_its_deletion_or_is_never_saved_is_reported_once) {
+        return;
+    }
+    let erase = |clears, stops| {
+        warnings_of(async |tags| {
+            tags.add(true).await.unwrap();
+            tags.erase(clears, stops).await.unwrap();
+        })
+    };
+    assert_eq!([erase(true, false), erase(false, true)], [[""; 0]; 2]);
+    let [kept] = erase(false, false).try_into().unwrap();
+    assert!(kept.contains("`forget`") && kept.contains("Tags"), "{kept}");
+
+    let add = |saves| warnings_of(async |tags| tags.add(saves).await.unwrap());
+    assert_eq!([add(true), warnings_of(async |_| {})], [[""; 0]; 2]);
+    let [lost] = add(false).try_into().unwrap();
+    assert!(
+        lost.contains("never saved") && lost.contains("Tags"),
+        "{lost}"
+    );
+}
+
+#[test]
+fn a_reminder_whose_arguments_can_have_a_ref_is_reported_once() {
+    if run_alone(a_reminder_whose_arguments_can_have_a_ref_is_reported_once) {
+        return;
+    }
+    let lines = warnings_of(async |tags| tags.plan().await.unwrap());
+    let [line] = lines.try_into().unwrap();
+    assert!(
+        line.contains("`ActorRef`") && line.contains("tell"),
+        "{line}"
+    );
+}

@@ -5,9 +5,9 @@ use super::{Exit, Runner, start};
 use crate::actor::Actor;
 use crate::actor::any_actor::any_actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::cell::state::Turn;
+use crate::actor::cell::state::{ActorState, Turn};
 use crate::actor::context::AfterSave;
-use crate::actor::durable::{once, pipeline, reminders};
+use crate::actor::durable::{check_forgotten, once, pipeline, reminders};
 use crate::actor::handler::run_method;
 use crate::actor::start::watch;
 use crate::header::exit::ExitReason;
@@ -58,8 +58,9 @@ pub(super) fn begin_hook<A: Actor>(
             });
         }
         Next::AfterSave => {
-            let cx = &mut state.get().cx;
+            let ActorState { actor, cx } = state.get();
             cx.after_save = AfterSave::Nothing;
+            check_forgotten(actor, cx);
             Timers::set_alarm(&mut notes.timers, cx.durable().and_then(|it| it.alarm()));
         }
         Next::Gate { is_pipelined } => {

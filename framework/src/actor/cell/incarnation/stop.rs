@@ -8,7 +8,7 @@ use crate::actor::Actor;
 use crate::actor::cell::state::{ActorState, Turn, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
 use crate::actor::context::{AnyContext, Context};
-use crate::actor::durable::reset_field;
+use crate::actor::durable::{check_ever_saved, reset_field};
 use crate::actor::request::Refusal;
 use crate::header::Header;
 use crate::header::exit::{ExitReason, log_failure};
@@ -58,6 +58,9 @@ pub(super) async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, mut exit: Exit) -> E
         run_stopped(&cell.header, hook).await;
     }
     cx.any().check_last_write(&mut exit);
+    if exit.reason().is_expected() {
+        check_ever_saved(&actor, &mut cx);
+    }
     drop_state::<A>(actor);
     end_work(cx.any(), exit.reason()).await;
     exit

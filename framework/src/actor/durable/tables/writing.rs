@@ -1,10 +1,11 @@
 //! Puts and removals of entries, alone or as a part of another write.
 
 use std::borrow::Borrow;
+use std::time::Duration;
 
 use super::Table;
 use crate::actor::Actor;
-use crate::actor::context::Context;
+use crate::actor::context::{AnyContext, Context};
 use crate::actor::durable::Saving;
 use crate::message::Storable;
 use crate::storage::sealed::Encode;
@@ -48,6 +49,9 @@ impl<A: Actor> Saving<'_, A> {
         V: Storable,
     {
         table.note_use(self.cx.system(), A::NAME);
+        if let Some(kept) = table.kept {
+            self.cx.any().check_lifetime(table.name, kept);
+        }
         let entry = table.stored().encode(key, value, table.kept.map(millis));
         self.with_entry(entry.map(EntryChange::Put))
     }
@@ -60,5 +64,18 @@ impl<A: Actor> Saving<'_, A> {
         V: Storable,
     {
         self.with_entry(Ok(EntryChange::Remove(table.stored().key(key))))
+    }
+}
+
+impl AnyContext<'_> {
+    /// Warns of a table whose entries keep their actor's data beyond its lifetime.
+    fn check_lifetime(&mut self, table: &'static str, kept: Duration) {
+        let text = "the `keep_for` of a table is longer than the `forget_after` of its actor, whose \
+                    state stays until all entries have expired; shorten `keep_for`, or leave it out";
+        let lifetime = self.durable().and_then(|it| it.record().store().lifetime());
+        if lifetime.is_some_and(|it| kept > it) && self.is_first_warning(text, table) {
+            let actor = self.header().type_name();
+            tracing::warn!(target: "quorate::exit", actor, table, "{text}");
+        }
     }
 }
