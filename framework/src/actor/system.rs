@@ -23,6 +23,7 @@ use crate::actor::start::child::{Child, RootSupervisor};
 use crate::actor::start::spec::{Built, Spec};
 use crate::actor::start::start_error::StartError;
 use crate::actor::turn::Repetitions;
+use crate::actor::turn::sends;
 use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;
@@ -119,6 +120,7 @@ impl System {
     /// # Cancel safety
     /// When this future is dropped, the actor may start nevertheless.
     pub async fn spawn<S: Spec>(&self, spec: S) -> Result<ActorRef<S::Actor>, StartError> {
+        sends::note();
         if let Some(flushing) = pipeline::flush() {
             flushing.await.map_err(StartError::not_saved)?;
         }

@@ -16,6 +16,7 @@ use crate::actor::start::child::Child;
 use crate::actor::start::spec::Spec;
 use crate::actor::start::start_error::StartError;
 use crate::actor::system::System;
+use crate::actor::turn::sends;
 use crate::header::current;
 use crate::header::policy::ChildPolicy;
 
@@ -34,6 +35,7 @@ impl SupervisorClient {
         id: Option<&str>,
         spec: C,
     ) -> Result<ActorRef<C::Actor>, StartError> {
+        sends::note();
         if let Some(flushing) = pipeline::flush() {
             flushing.await.map_err(StartError::not_saved)?;
         }

@@ -9,6 +9,7 @@ use super::error::ChildError;
 use crate::actor::durable::pipeline;
 use crate::actor::start::child::Child;
 use crate::actor::start::start_error::StartError;
+use crate::actor::turn::sends;
 use crate::header::{HeaderRef, WeakHeaderRef};
 
 /// Requests that wait in a supervisor's queue. As many again wait in the supervisor itself during a
@@ -73,6 +74,7 @@ impl RequestSender {
         &self,
         request: impl FnOnce(oneshot::Sender<T>) -> SupervisorRequest,
     ) -> Option<T> {
+        sends::note();
         if let Some(flushing) = pipeline::flush() {
             flushing.await.ok()?;
         }

@@ -16,6 +16,7 @@ use crate::actor::request::node_link::{MessageHead, RemoteActor, SendError};
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::request::{CastError, Interface, Method};
 use crate::actor::start::spec::type_of;
+use crate::actor::turn::sends;
 use crate::header::exit::ExitReason;
 use crate::header::link::ExitError;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -177,6 +178,7 @@ impl<A: Actor> RawRef<A> {
 
     /// Signals an actor in this process. Does nothing for an actor on another node.
     pub(crate) fn signal(&self, signal: Signal) {
+        sends::note();
         match &self.to {
             To::Local(cell) if self.may_reach(cell) => cell.signal(signal),
             To::Local(_) | To::Remote(_) => {}
@@ -190,6 +192,7 @@ impl<A: Actor> RawRef<A> {
 
     /// Sends an exit signal to an actor in this process.
     pub(crate) fn exit(&self, reason: ExitReason) -> Result<(), ExitError> {
+        sends::note();
         if !current::may_act() {
             return Err(ExitError::LeaseExpired);
         }
@@ -252,6 +255,7 @@ impl<A: Actor> RawRef<A> {
 
     /// Casts a message of the public enum to an actor in this process.
     pub(crate) fn send_message(&self, message: A::Message) -> Result<(), CastError<A::Message>> {
+        sends::note();
         match current::token_for_effect() {
             Ok(_) if current::is_pipelined() => pipeline::hold_message(self, message),
             Ok(token) => self.send_message_as(message, token),

@@ -6,6 +6,7 @@ use super::{Failure, Method, Request};
 use crate::actor::Actor;
 use crate::actor::durable::pipeline;
 use crate::actor::request::reply::{Port, ReplyPort};
+use crate::actor::turn::sends;
 use crate::header::current;
 use crate::runtime::erased::erased;
 
@@ -60,6 +61,7 @@ impl<M: Method> Request<'_, M> {
             }
             return;
         };
+        sends::note();
         let (to, method) = (self.to.clone(), self.method);
         let (sender, permission) = (current::get(), pipeline::permission_to_send(&to));
         tokio::spawn(erased(async move {

@@ -152,9 +152,27 @@ impl fmt::Display for HandlerError {
     }
 }
 
+/// The facts about a method's `Err` of any type.
+#[derive(Clone)]
+pub(crate) struct MethodError {
+    pub(crate) text: String,
+    /// Whether the status tells a client to try again.
+    pub(crate) asks_for_retry: bool,
+}
+
+impl MethodError {
+    #[cold]
+    pub(crate) fn of(error: &dyn Any) -> Self {
+        let status = error.downcast_ref().map(HandlerError::status);
+        Self {
+            text: text_of(error),
+            asks_for_retry: matches!(status, Some(429 | 503)),
+        }
+    }
+}
+
 /// Returns the text of a method's error for the log. Other types than these need not have one.
-#[cold]
-pub(crate) fn text_of(error: &dyn Any) -> String {
+fn text_of(error: &dyn Any) -> String {
     fn text<E: fmt::Display + 'static>(error: &dyn Any) -> Option<String> {
         error.downcast_ref::<E>().map(E::to_string)
     }

@@ -43,6 +43,7 @@ pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire, OlderArgum
 pub(crate) use self::method::{Interface, stored_name};
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::RawRef;
+use crate::actor::turn::sends;
 
 /// The timeout of a call that sets none (OTP: `gen_server:call`).
 pub const DEFAULT_CALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -104,7 +105,10 @@ impl<'a, M: Method> Request<'a, M> {
     /// message that was sent may still be lost, when the actor ends or the connection to its node
     /// is lost.
     pub fn cast(self) -> Result<(), CastError<<M::Actor as Actor>::Message>> {
-        self.to.cast(self.method)
+        sends::note();
+        self.to
+            .cast(self.method)
+            .inspect_err(|_| sends::take_back())
     }
 
     /// Sends the message like [`cast`](Self::cast), and waits while the actor's mailbox is full, or
@@ -128,6 +132,7 @@ impl<'a, M: Method> Request<'a, M> {
     /// # Panics
     /// When it has to wait outside of a tokio runtime, or on one without timers.
     pub fn cast_when_room(self) -> CastWhenRoom<'a, M> {
+        sends::note();
         CastWhenRoom::new(self)
     }
 
@@ -142,11 +147,13 @@ impl<'a, M: Method> Request<'a, M> {
     /// 16,384 casts of one sender wait for one actor, and the first has waited for 5 s, further
     /// ones are lost.
     ///
-    /// A lost cast is counted and logged: at `debug` if its sender has ended, else as a warning.
+    /// A lost cast is counted and logged: as a warning, or at `debug` if its sender has ended
+    /// for another reason than an eviction.
     ///
     /// # Panics
     /// Outside of a tokio runtime, or on one without timers.
     pub fn after(self, delay: Duration) -> Delayed {
+        sends::note();
         delayed::cast_after(self.to, self.method, delay)
     }
 

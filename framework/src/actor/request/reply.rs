@@ -13,6 +13,7 @@ use crate::actor::durable::pipeline::{GatedEffect, Pipeline};
 use crate::actor::request::guard::GuardedPeer;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::turn::sends;
 use crate::header::open_work::OpenWork;
 use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
@@ -110,6 +111,13 @@ impl<T> ReplyPort<T> {
     /// actor has expired, the caller gets [`CallError::LeaseExpired`] instead.
     #[inline(always)]
     pub fn send(self, reply: T) {
+        sends::note();
+        self.send_own(reply);
+    }
+
+    /// Sends the value that a method has returned.
+    #[inline(always)]
+    pub(crate) fn send_own(self, reply: T) {
         if matches!(self.0, PortTarget::Local(_) | PortTarget::Ext(_)) {
             self.answer(reply);
         } else {

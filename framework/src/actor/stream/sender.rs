@@ -10,6 +10,7 @@ use super::{Channel, StreamError, StreamSendError};
 use crate::actor::durable::pipeline::{self, GatedEffect, Pipeline};
 use crate::actor::request::CallError;
 use crate::actor::request::reply::why_dropped;
+use crate::actor::turn::sends;
 use crate::header::exit::ExitReason;
 
 /// The sending end of a [`ReplyStream`](crate::ReplyStream), from
@@ -28,6 +29,7 @@ impl<T: Send + 'static> StreamSender<T> {
     /// # Errors
     /// The item was not sent, see [`StreamSendError`].
     pub fn try_send(&self, item: T) -> Result<(), StreamSendError<T>> {
+        sends::note();
         if let Err(expired) = self.0.producer.check_lease() {
             self.fail(expired);
         }
@@ -95,6 +97,7 @@ impl<T: Send + 'static> StreamSender<T> {
 
     /// Ends the stream as complete. The reader gets all items, and then `None`.
     pub fn finish(self) {
+        sends::note();
         let (gate, end) = (pipeline::running(), self.0.producer.check_lease());
         let place = self.0.change(|queue| queue.end(end, gate.is_some()));
         if let Some((gate, place)) = gate.zip(place) {

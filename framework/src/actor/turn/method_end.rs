@@ -10,11 +10,11 @@ use tokio::time::Instant;
 
 use super::record::PortAnswer;
 use super::verdict::{Continuation, MethodResult, TurnWarning};
-use super::{ActorEnd, DeliveryKind, TurnAnswer, TurnFacts};
+use super::{ActorEnd, DeliveryKind, TurnAnswer, TurnFacts, sends};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::durable::{Events, reset_field};
-use crate::actor::request::handler_error::text_of;
+use crate::actor::request::handler_error::MethodError;
 use crate::actor::request::reply::{Port, ReplyPort};
 
 /// The first words of the refusal of a subscription whose method has ended its actor.
@@ -37,7 +37,7 @@ pub trait PlainReply<T> {
 impl<T: Send + 'static> PlainReply<T> for ReplyPort<T> {
     #[inline]
     fn __finish<A: Actor>(self, _: &mut A, _: &mut Context<A>, _: bool, reply: T) {
-        self.send(reply);
+        self.send_own(reply);
     }
 
     #[inline]
@@ -61,7 +61,7 @@ impl<U: Send + 'static, E: Send + 'static> ReplyPort<Result<U, E>> {
                 self.expect_error();
             }
         }
-        self.send(reply);
+        self.send_own(reply);
     }
 
     #[inline]
@@ -87,7 +87,7 @@ impl<U: Send + 'static, E: Send + 'static> ReplyPort<Result<U, E>> {
 #[doc(hidden)]
 impl<T> ReplyPort<Events<T>> {
     pub fn __finish<A: Actor>(self, _: &mut A, cx: &mut Context<A>, _: bool, reply: Events<T>) {
-        self.send(refusal_of_subscriber(&cx.any()).map_or(reply, Events::refused));
+        self.send_own(refusal_of_subscriber(&cx.any()).map_or(reply, Events::refused));
     }
 }
 
@@ -125,7 +125,11 @@ fn watched<T: Send + 'static>(
 /// Returns whether the answer is an error, and comes while its method runs.
 fn note_answer(answer: &Weak<PortAnswer>, error: Option<&dyn Any>) -> bool {
     let answer = answer.upgrade();
-    answer.is_some_and(|it| it.get_or_init(|| error.map(text_of)).is_some())
+    if answer.is_some() {
+        // The port is the method's own, so its answer is no message to another.
+        sends::take_back();
+    }
+    answer.is_some_and(|it| it.get_or_init(|| error.map(MethodError::of)).is_some())
 }
 
 fn refusal_of_subscriber(cx: &AnyContext<'_>) -> Option<String> {
@@ -147,7 +151,7 @@ impl AnyContext<'_> {
         match turn.port.take().and_then(|it| it.get().cloned()) {
             None => turn.facts.result = MethodResult::Open,
             Some(None) => {}
-            Some(Some(text)) => return self.note_result(MethodResult::PortError, is_mut, text),
+            Some(Some(error)) => return self.note_result(MethodResult::PortError, is_mut, error),
         }
         false
     }
@@ -162,15 +166,16 @@ impl AnyContext<'_> {
         if turn.facts.delivery == DeliveryKind::Call && !is_call {
             turn.facts.delivery = DeliveryKind::Cast;
         }
-        self.note_result(MethodResult::Error, is_mut, text_of(error))
+        self.note_result(MethodResult::Error, is_mut, MethodError::of(error))
     }
 
-    fn note_result(&mut self, result: MethodResult, is_mut: bool, text: String) -> bool {
+    fn note_result(&mut self, result: MethodResult, is_mut: bool, error: MethodError) -> bool {
         let end = self.exit().map(ActorEnd::of);
         let Some(turn) = self.turn() else {
             return false;
         };
-        (turn.facts.result, turn.facts.is_mut, turn.error) = (result, is_mut, Some(text));
+        (turn.facts.result, turn.facts.is_mut) = (result, is_mut);
+        (turn.error, turn.asks_for_retry) = (Some(error.text), error.asks_for_retry);
         let (facts, verdict) = (turn.facts, turn.decide(end));
         if facts.fault.is_some() && verdict.next == Continuation::NextMessage {
             // The reset discards the changes of the save that was dropped.

@@ -5,6 +5,7 @@
 //! record       collects the facts while the method runs, and carries out the verdict
 //! method_end   the calls of generated code after a method
 //! exit         the verdict on a turn that ends its actor
+//! sends        whether the method of a `once` call has sent anything
 //! repetitions  the numbers of attempts, and the warnings that come once for each method
 //! ```
 //! Only an actor with a store has a record. `docs/concepts/failing-methods.md` has the rules.
@@ -13,6 +14,7 @@ mod exit;
 mod method_end;
 mod record;
 mod repetitions;
+pub(crate) mod sends;
 mod verdict;
 
 pub use self::exit::LAST_WRITE_FAILED;

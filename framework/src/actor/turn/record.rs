@@ -14,10 +14,11 @@ use super::verdict::{Continuation, MethodResult, SaveFault, TurnVerdict};
 use super::{ActorEnd, DeliveryKind, FieldForm, LastSave, TurnFacts};
 use crate::actor::context::AnyContext;
 use crate::actor::durable::log_not_saved;
+use crate::actor::request::handler_error::MethodError;
 use crate::storage::SaveError;
 
-/// The answer that a port has taken: the text of an `Err`, or `None` for any other.
-pub(super) type PortAnswer = OnceLock<Option<String>>;
+/// The answer that a port has taken: an `Err`, or `None` for any other.
+pub(super) type PortAnswer = OnceLock<Option<MethodError>>;
 
 #[derive(Default)]
 pub(crate) struct TurnRecord {
@@ -26,6 +27,8 @@ pub(crate) struct TurnRecord {
     pub(super) earlier_attempts: u32,
     /// The text of the method's `Err`.
     pub(crate) error: Option<String>,
+    /// Whether that `Err` tells its caller to try again.
+    pub(crate) asks_for_retry: bool,
     /// The error of the first save that has failed.
     save_error: Option<SaveError>,
     /// Whether a dropped save had entries. A later one could have a debit without its message.

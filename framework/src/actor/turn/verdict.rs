@@ -16,6 +16,8 @@ pub(crate) struct TurnFacts {
     pub(crate) fault: Option<SaveFault>,
     /// Whether the store was unavailable for the read of a table.
     pub(crate) has_failed_read: bool,
+    /// Whether the error of a `once` call asks for a retry, and its method has sent nothing.
+    pub(crate) may_be_retried: bool,
 }
 
 /// The way in which a message has come.
@@ -165,7 +167,7 @@ impl TurnFacts {
             DeliveryKind::Call | DeliveryKind::Cast => false,
             DeliveryKind::Once | DeliveryKind::Durable if self.has_save() => false,
             DeliveryKind::Once if ActorMutation::KeepsFailedRead.is_planted() => is_unfinished,
-            DeliveryKind::Once => is_unfinished || (self.has_error() && self.has_failed_read),
+            DeliveryKind::Once => is_unfinished || (self.has_error() && self.is_passing()),
             DeliveryKind::Durable => is_unfinished || self.has_error(),
             DeliveryKind::Reminder { .. } => is_unfinished || self.result == MethodResult::Error,
             DeliveryKind::Subscription => {
@@ -207,7 +209,7 @@ impl TurnFacts {
             && !ActorMutation::StopsAfterFailedWrite.is_planted();
         let has_stray_changes = match self.form {
             FieldForm::Saved => self.fault.is_some() && !self.has_error(),
-            FieldForm::Kept | FieldForm::Stateless => repeats && self.has_failed_read,
+            FieldForm::Kept | FieldForm::Stateless => repeats && self.is_passing(),
         };
         match self.end {
             None if self.is_spoilt() || has_stray_changes => Continuation::Reinitialise,
@@ -238,6 +240,11 @@ impl TurnFacts {
 
     fn has_error(self) -> bool {
         matches!(self.result, MethodResult::Error | MethodResult::PortError)
+    }
+
+    /// Returns whether the cause of an error will pass, so that the error must not be kept.
+    fn is_passing(self) -> bool {
+        self.has_failed_read || self.may_be_retried
     }
 
     fn is_aborted(self) -> bool {

@@ -2,7 +2,7 @@
 //!
 //! - `state`, `field`, `refs`, `pipelined`: saves and loads.
 //! - `warnings`: the log about methods that may lose or double their work.
-//! - `once`: calls with an idempotency key.
+//! - `once`, `once_retries`: calls with an idempotency key.
 //! - `effects`, `effect_feeds`, `effect_limits`: work outside of the program, also in batches.
 //! - `tables`: tables, and the idempotency keys that lie beside them.
 //! - `reminders`, `reminder_attempts`, `reminder_periods`, `reminder_retries`: reminders.
@@ -14,6 +14,7 @@ mod effect_limits;
 mod effects;
 mod field;
 pub mod once;
+mod once_retries;
 pub mod pipelined;
 pub mod refs;
 mod reminder_attempts;

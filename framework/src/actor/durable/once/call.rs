@@ -1,7 +1,8 @@
 //! [`OnceCall`]: a call that repeats itself until it has an answer.
 
 use std::fmt;
-use std::pin::Pin;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
 use std::time::{Duration, SystemTime};
 
 use tokio::time::{Instant, timeout_at};
@@ -15,6 +16,7 @@ use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::guard::UntrustedSender;
 use crate::actor::request::node_link::{ReceivedReply, archived};
 use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request, stored_name};
+use crate::actor::turn::sends;
 use crate::admission::RetryBudget;
 use crate::header::ref_name::RefName;
 use crate::message::form::Form;
@@ -50,7 +52,8 @@ impl<'a, M: Method> Request<'a, M> {
     /// - A repetition gets the first reply, and the method does not run. After a plain
     ///   [`save`](crate::Context::save) it gets [`CallError::AlreadyHandled`]; use
     ///   [`save_with_reply`](crate::Context::save_with_reply) or `#[pipelined]`. A reply that is an
-    ///   `Err` counts too.
+    ///   `Err` counts too, except for a [`HandlerError`](crate::HandlerError) with the status
+    ///   503 or 429 from a method that has saved nothing, and has sent only calls with a key.
     /// - **Only the saved state changes once.** The method runs again if its write was lost, so its
     ///   other effects need keys of their own.
     /// - An actor keeps a key for 24 h, or as [its spec](crate::ChildSpec::keep_idempotency_keys)
@@ -179,7 +182,11 @@ impl<'a, M: Method> IntoFuture for OnceCall<'a, M> {
         let count = |error: &CallError| {
             metrics::call_failed(<M::Actor as Actor>::NAME, M::NAME, error.label());
         };
-        Box::pin(async move { self.run().await.inspect_err(count) })
+        Box::pin(async move {
+            let mut call = pin!(self.run());
+            let result = poll_fn(|task| sends::uncounted(|| call.as_mut().poll(task))).await;
+            result.inspect_err(count)
+        })
     }
 }
 

@@ -13,7 +13,7 @@ use crate::actor::request::converted::Converter;
 use crate::actor::request::node_link::{Answer, Encode, MessageHead, RequestId, archived};
 use crate::actor::request::reply::{Answerer, Port, RemotePort, ReplyPort};
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::turn::{DeliveryKind, LastSave, LastWrite, TurnAnswer};
+use crate::actor::turn::{DeliveryKind, LastSave, LastWrite, TurnAnswer, sends};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
@@ -256,7 +256,10 @@ async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDelivery>) {
         turn.begin(call.delivery(), earlier);
     }
     if !matches!(&call.attempt, ReceivedAttempt::Durable(it) if it.is_release) {
-        run_message(actor).await;
+        let has_sent = sends::has_sent(actor.cx().header().id, run_message(actor)).await;
+        if let Some(turn) = actor.cx().turn().filter(|_| !call.is_durable()) {
+            turn.facts.may_be_retried = turn.asks_for_retry && !has_sent;
+        }
     }
     match finish(&mut actor.cx(), &call, id).await {
         Ok(()) if call.is_durable() => call.release(actor, Some(AttemptAnswer::AlreadyHandled)),
