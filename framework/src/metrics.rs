@@ -86,6 +86,7 @@ const LOSSES: &[&str] = &[
     "pipelined",
     "pipe",
     "source",
+    "task",
 ];
 /// The ways in which a stream ends at its actor.
 const ENDS: &[&str] = &[
@@ -155,7 +156,7 @@ pub(crate) fn describe() {
     describe_counter!(
         LOST,
         count,
-        "Casts, ticks and pipes that were accepted or planned, and not handled, by actor type and reason."
+        "Casts, ticks, pipes and tasks that were accepted or planned, and not handled, by actor type and reason."
     );
     describe_counter!(
         EXITS,

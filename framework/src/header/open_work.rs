@@ -1,4 +1,14 @@
-//! [`OpenWork`]: the pipes, sources and reply ports for which a stopping actor waits (S12).
+//! [`OpenWork`]: the work of an actor that goes on after its method, and the ends that wait for it.
+//!
+//! ```text
+//!                           a planned move or a shutdown     an idle end   an eviction
+//! a pipe or a source        waits, for the `shutdown` time   is put off    is put off
+//! a caller at a port        waits, for the `shutdown` time   is put off    is put off
+//! the attempt of an effect  a move waits, for that time      leaves it to the node
+//! the task of a method      cuts it                          cuts it       waits, for that time
+//! ```
+//! Work that is cut is counted and logged. Attempts belong to the node, so the wait for them is in
+//! [`MovingEffects`](crate::host::MovingEffects). The rule S12 has the rest.
 
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -18,6 +28,9 @@ use crate::runtime::sync::Mutex;
 /// The longest wait of an actor with `shutdown = infinity`. A port may stay open for ever.
 const WAIT_WITHOUT_LIMIT: Duration = Duration::from_secs(15);
 
+/// Cuts a `shutdown` time that no instant could be added to.
+const WAIT_MAX: Duration = Duration::from_hours(24 * 365);
+
 /// After one actor has waited for a port in vain, no stop under its lease waits for ports for so
 /// long. A move stops actors in several rounds, and long polls would make each of them last.
 const PORTS_IGNORED_FOR: Duration = Duration::from_secs(5);
@@ -36,6 +49,7 @@ pub(crate) enum WorkKind {
     Pipe,
     Source,
     Port,
+    Task,
 }
 
 /// The open work of one actor.
@@ -43,7 +57,7 @@ pub(crate) enum WorkKind {
 pub(super) struct WorkCounts {
     /// Work lowers its count and then reads the signals, and the loop reads the signals and then
     /// the counts. All is sequentially consistent, so the loop never waits for work that is over.
-    by_kind: [AtomicU32; 3],
+    by_kind: [AtomicU32; 4],
     stop: Mutex<Option<Box<Stop>>>,
 }
 
@@ -114,8 +128,8 @@ impl Drop for OpenWork {
         match self.kind.filter(|_| !*self.is_finished.get_mut()) {
             Some(WorkKind::Pipe) => report_cut(&self.header, "pipe"),
             Some(WorkKind::Source) => report_cut(&self.header, "source"),
-            // The caller at a port gets an error.
-            Some(WorkKind::Port) | None => {}
+            // The caller at a port gets an error, and a task reports itself.
+            Some(WorkKind::Port | WorkKind::Task) | None => {}
         }
         self.close();
     }
@@ -129,6 +143,17 @@ fn report_cut(header: &Header, work: &'static str) {
         "open work was cut, because it panicked, or its actor ended or was reinitialised; save a reminder for work that must finish",
         name = header.name(), key = header.lease().and_then(Lease::key), actor = header.type_name(), work
     );
+}
+
+impl Shutdown {
+    /// Returns the longest time for which an end waits for open work.
+    pub(crate) fn time_for_work(self) -> Duration {
+        match self {
+            Self::Kill => Duration::ZERO,
+            Self::After(time) => time.min(WAIT_MAX),
+            Self::Infinity => WAIT_WITHOUT_LIMIT,
+        }
+    }
 }
 
 impl Header {
@@ -164,10 +189,9 @@ impl Header {
             return Poll::Ready(());
         }
         let limit = match shutdown {
-            Shutdown::Kill => Duration::ZERO,
             // The rest is for an end in order.
             Shutdown::After(time) => time / 5 * 4,
-            Shutdown::Infinity => WAIT_WITHOUT_LIMIT,
+            Shutdown::Kill | Shutdown::Infinity => shutdown.time_for_work(),
         };
         let left = limit.saturating_sub(stop.since.elapsed());
         if !left.is_zero() {

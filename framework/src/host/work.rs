@@ -78,7 +78,10 @@ pub fn evict<A: Actor>(actor: &ActorRef<A>, timeout: Duration) -> BoxFuture<'_, 
 fn evicted(header: &Header, timeout: Duration) -> BoxFuture<'_, bool> {
     Box::pin(async move {
         let has_ended = tokio::time::timeout(timeout, header.evicted()).await;
-        header.decline_eviction();
+        // An actor that has ended stays marked, for the report of its delayed casts.
+        if has_ended != Ok(true) {
+            header.decline_eviction();
+        }
         has_ended == Ok(true)
     })
 }

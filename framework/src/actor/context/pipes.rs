@@ -71,6 +71,6 @@ impl<A: Actor> Context<A> {
             }));
             ActorCell::send_granted(room, MessageNode::new(Item::Message { envelope, ext }));
         };
-        self.spawn(erased(pipe.in_current_span()))
+        self.spawn_watched(erased(pipe.in_current_span()), None)
     }
 }

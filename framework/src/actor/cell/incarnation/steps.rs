@@ -19,6 +19,7 @@ use crate::actor::context::{AfterSave, Context as ActorContext};
 use crate::actor::durable::once;
 use crate::actor::request::Refusal;
 use crate::header::exit::ExitReason;
+use crate::header::open_work::WorkKind;
 use crate::header::signals::Signal;
 use crate::lease::fencing::FencingToken;
 use crate::lease::hold::Hold;
@@ -95,7 +96,10 @@ impl<A: Actor> Runner<'_, A> {
         is_stopping: bool,
         task: &mut Context<'_>,
     ) -> Result<bool, Leave<A>> {
-        let is_evicted = self.header.is_evicted() && !is_stopping && !cx.any().has_open_work();
+        let is_evicted = self.header.is_evicted()
+            && !is_stopping
+            && !cx.any().has_open_work()
+            && !self.header.has_open(WorkKind::Task);
         let next = match timers.poll(!self.cell.mailbox().is_empty(inbox), is_evicted, task) {
             None => {
                 self.header.decline_eviction();

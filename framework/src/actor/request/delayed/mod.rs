@@ -31,7 +31,7 @@ use crate::actor::refs::raw_ref::{RawRef, To, method_of};
 use crate::header::current::{self, Current};
 use crate::metrics;
 use crate::runtime::erased::erased;
-use crate::runtime::log_limiter::LogLimiter;
+use crate::runtime::log_limiter::{LogLimiter, log_limited};
 
 /// The time between two looks whether the sender of a waiting cast has ended.
 const SENDER_CHECK: Duration = Duration::from_secs(1);
@@ -104,6 +104,7 @@ impl Progress {
 /// The reason why a delayed cast is not sent.
 enum Loss {
     SenderEnded,
+    SenderEvicted,
     LaneFull,
     NotSaved,
     Refused(CastError<()>),
@@ -172,8 +173,12 @@ impl<A: Actor> DueCast<A> {
                     Poll::Ready(Err(Loss::SenderEnded))
                 }
             });
-            if let Ok(sent) = timeout(SENDER_CHECK, while_alive).await {
-                return sent;
+            match timeout(SENDER_CHECK, while_alive).await {
+                Ok(Err(Loss::SenderEnded)) if sender.header().is_evicted() => {
+                    return Err(Loss::SenderEvicted);
+                }
+                Ok(sent) => return sent,
+                Err(_) => {}
             }
         }
     }
@@ -217,6 +222,14 @@ fn report<M: Method>(loss: &Loss) {
             return tracing::debug!(
                 target: "quorate::dead_letter", actor, method,
                 "a delayed cast is lost: the actor that planned it has ended, or has lost its lease"
+            );
+        }
+        Loss::SenderEvicted => {
+            metrics::lost(actor, "sender_ended");
+            return log_limited!(
+                target: "quorate::dead_letter", WARN,
+                "a delayed cast is lost, because the actor that planned it was evicted; use a reminder for a message that must come",
+                actor, method
             );
         }
         Loss::LaneFull => &"too many delayed casts wait for this actor; check why it is so slow",
