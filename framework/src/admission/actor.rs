@@ -8,13 +8,16 @@
 //! ```
 
 use std::sync::{Arc, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::backlog::Backlog;
 use super::queue::{AdmissionQueue, Priority};
 use crate::runtime::inline::HandlerTime;
 use crate::runtime::lock::Mutex;
 use crate::runtime::scheduler::{Runnable, Schedulable};
+
+/// The least distance of two deadlines from which the clock is read, to see if the first is over.
+const EXPIRY_SPAN: Duration = Duration::from_secs(1);
 
 /// The admission of one actor, for all its incarnations.
 pub(crate) struct ActorAdmission {
@@ -33,6 +36,8 @@ struct State {
     urgent: u32,
     /// The messages that waited at the last turn, and the count of those that had been begun.
     last_turn: (u32, u64),
+    /// The deadline of the first call that has come while the present handler waits.
+    behind_handler: Option<Instant>,
     /// The backlog of the mailbox, while messages keep waiting there.
     backlog: Option<Box<Backlog>>,
 }
@@ -53,6 +58,9 @@ pub(crate) struct MailboxLoad {
     messages: u32,
     is_full: bool,
     pub(crate) messages_a_turn: u32,
+    /// The senders that wait for room, and whether a handler waits. Only set for a call.
+    pub(crate) outside: u32,
+    pub(crate) is_busy: bool,
 }
 
 impl MailboxLoad {
@@ -62,6 +70,8 @@ impl MailboxLoad {
             messages: filled as u32,
             is_full: filled >= bound,
             messages_a_turn: time.messages_a_fair_turn(),
+            outside: 0,
+            is_busy: false,
         }
     }
 }
@@ -75,13 +85,14 @@ impl ActorAdmission {
             first_deadline: None,
             urgent: 0,
             last_turn: (0, 0),
+            behind_handler: None,
             backlog: None,
         });
         Arc::new(Self { queue, state })
     }
 
-    /// Returns whether a call may enter the mailbox. Work that `has_begun` always may, and so may
-    /// the first call, which was admitted with the start of the actor.
+    /// Returns whether a call may enter the mailbox. The first new call always may, because it was
+    /// admitted with the start of the actor.
     pub(crate) fn admit(
         self: &Arc<Self>,
         load: MailboxLoad,
@@ -90,16 +101,24 @@ impl ActorAdmission {
     ) -> bool {
         let mut state = self.state.lock();
         let is_first = !std::mem::replace(&mut state.has_been_called, true);
+        if (has_begun || !is_first) && (state.backlog.is_some() || self.queue.may_refuse()) {
+            let (now, call) = (Instant::now(), (deadline, has_begun));
+            let is_admitted = (state.admit(now, load, call) || self.queue.refuse())
+                && (!self.queue.may_refuse()
+                    || self.queue.admit(now, self.turns(load, 1) - 1, call));
+            if !is_admitted {
+                return false;
+            }
+        }
         if is_first || has_begun {
             state.first_deadline = (!has_begun).then_some(deadline);
             state.urgent = load.messages + 1;
-        } else if state.backlog.is_some() || self.queue.may_refuse() {
-            let now = Instant::now();
-            let is_admitted = (state.admit(now, load, deadline) || self.queue.refuse())
-                && (!self.queue.may_refuse()
-                    || self.queue.admit(now, self.turns(load, 1) - 1, deadline));
-            if !is_admitted {
-                return false;
+        }
+        // A handler that hangs never comes to the calls that expire behind it.
+        if load.is_busy {
+            let first = *state.behind_handler.get_or_insert(deadline);
+            if first + EXPIRY_SPAN < deadline && first < Instant::now() {
+                self.queue.report_expiry();
             }
         }
         if let Phase::Waiting { turns, .. } = &mut state.phase {
@@ -154,6 +173,7 @@ impl ActorAdmission {
             backlog.note_expiry();
         }
         self.queue.note_expiry();
+        self.queue.report_expiry();
     }
 
     /// Ends the wait, because the queue has come to this actor's entry of one priority.
@@ -190,18 +210,21 @@ impl ActorAdmission {
 }
 
 impl State {
-    /// Judges a new call by the mailbox alone.
-    fn admit(&mut self, now: Instant, load: MailboxLoad, deadline: Instant) -> bool {
+    /// Judges a call by the mailbox alone.
+    fn admit(&mut self, now: Instant, load: MailboxLoad, call: (Instant, bool)) -> bool {
+        let (deadline, has_begun) = call;
         let Some(backlog) = &mut self.backlog else {
             return true;
         };
-        // The callers that wait for room are not counted, so an overload must not let them gather.
+        // Not all callers that wait for room are counted, so an overload must not let new ones
+        // gather.
         let ahead = match load.messages {
+            messages if has_begun => (messages + load.outside) as usize,
             _ if load.is_full && backlog.is_overloaded() => usize::MAX,
             messages => messages as usize,
         };
         let left = deadline.saturating_duration_since(now);
-        backlog.admit(now, (load.messages as usize, ahead), left)
+        backlog.admit(now, (load.messages as usize, ahead), (left, has_begun))
     }
 
     /// Measures the mailbox at the start of a turn. Returns the messages begun since the last one.
@@ -210,6 +233,7 @@ impl State {
         // A new incarnation counts from 0.
         let departures = begun.checked_sub(before).unwrap_or(begun) as u32;
         self.urgent = self.urgent.saturating_sub(departures);
+        self.behind_handler = None;
         self.first_deadline.take_if(|_| self.urgent == 0);
         if departures < waited && waiting > 0 {
             if departures > 0 {

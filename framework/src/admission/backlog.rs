@@ -78,16 +78,19 @@ struct Overload {
 
 impl Backlog {
     /// Returns whether a call may join a queue of some `length`, where `ahead` others would leave
-    /// before it. It has the time `left`.
+    /// before it. It has the time `left`. In an overload, work that `has_begun` may wait longer
+    /// than a new call, so that a flood of new calls leaves room for it.
     pub(super) fn admit(
         &mut self,
         now: Instant,
         (length, ahead): (usize, usize),
-        left: Duration,
+        (left, has_begun): (Duration, bool),
     ) -> bool {
         self.review(now, length, left);
-        let wait = self.wait(ahead);
-        let has_room = (self.overload).is_none_or(|it| ahead <= it.halves / 2 || wait <= TARGET);
+        let (wait, bonus) = (self.wait(ahead), TARGET * u32::from(has_begun));
+        let has_room = self.overload.is_none_or(|it| {
+            ahead <= it.halves / 2 || wait <= self.wait(it.halves / 2).max(TARGET) + bonus
+        });
         let is_admitted = ahead == 0 || (has_room && wait + self.pace() <= left);
         self.count(1, u32::from(!is_admitted));
         is_admitted
@@ -243,7 +246,10 @@ mod tests {
             for tick in 0..millis {
                 for _ in tick * percent / 100..(tick + 1) * percent / 100 {
                     let length = self.deadlines.len();
-                    if self.backlog.admit(self.now, (length, length), timeout) {
+                    if self
+                        .backlog
+                        .admit(self.now, (length, length), (timeout, false))
+                    {
                         self.deadlines.push_back(self.now + timeout);
                     } else {
                         counts.refused += 1;

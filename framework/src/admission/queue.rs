@@ -36,6 +36,7 @@ pub struct AdmissionQueue {
     messages_a_turn: AtomicU32,
     used: AtomicU64,
     refused: AtomicU64,
+    has_expiries: AtomicBool,
 }
 
 struct State {
@@ -113,13 +114,14 @@ impl AdmissionQueue {
             messages_a_turn: AtomicU32::new(u32::MAX),
             used: AtomicU64::new(0),
             refused: AtomicU64::new(0),
+            has_expiries: AtomicBool::new(false),
         }
     }
 
     /// Waits until an actor may start for a new call, and returns the slot for its load. `None` if
     /// the call would miss its deadline.
     pub async fn admit_start(self: &Arc<Self>, deadline: Instant) -> Option<StoreSlot> {
-        if self.may_refuse() && !self.admit(Instant::now(), 0, deadline) {
+        if self.may_refuse() && !self.admit(Instant::now(), 0, (deadline, false)) {
             return None;
         }
         if !self.must_wait.load(Ordering::Relaxed) {
@@ -154,19 +156,45 @@ impl AdmissionQueue {
         self.refused.swap(0, Ordering::Relaxed)
     }
 
+    /// Returns whether a call has expired in a mailbox since this was last asked.
+    pub fn take_expiries(&self) -> bool {
+        self.has_expiries.swap(false, Ordering::Relaxed)
+    }
+
+    pub(super) fn report_expiry(&self) {
+        self.has_expiries.store(true, Ordering::Relaxed);
+    }
+
     /// Returns false if [`admit`](Self::admit) would admit any call.
     pub(super) fn may_refuse(&self) -> bool {
         self.may_refuse.load(Ordering::Relaxed)
     }
 
-    /// Returns whether a new call may wait behind so many turns of its own actor.
-    pub(super) fn admit(self: &Arc<Self>, now: Instant, turns: usize, deadline: Instant) -> bool {
+    /// Returns whether a call may wait behind so many turns of its own actor.
+    pub(super) fn admit(
+        self: &Arc<Self>,
+        now: Instant,
+        turns: usize,
+        (deadline, has_begun): (Instant, bool),
+    ) -> bool {
         let left = deadline.saturating_duration_since(now);
         let is_admitted = self.change(|state| {
+            let begun = state.waiters[Priority::Begun as usize].len();
+            let rivals = if has_begun {
+                state
+                    .waiting
+                    .min(begun + begun / (TURNS_A_NEW_ONE as usize - 1))
+            } else {
+                state.waiting
+            };
             // The actors take turns, so a long mailbox delays the others by one turn in a round.
-            let ahead = state.turns.min((turns + 1) * state.waiting);
+            let ahead = state.turns.min((turns + 1) * rivals);
             let in_store = state.windows.iter().map(StoreWindow::wait).sum();
-            (state.backlog).admit(now, (state.turns, ahead), left.saturating_sub(in_store))
+            (state.backlog).admit(
+                now,
+                (state.turns, ahead),
+                (left.saturating_sub(in_store), has_begun),
+            )
         });
         is_admitted || self.refuse()
     }

@@ -310,11 +310,12 @@ impl<A: Actor> ActorCell<A> {
         let Some(admission) = self.header.admission() else {
             return true;
         };
-        admission.admit(
-            self.load(),
-            deadline.into_std(),
-            token != FencingToken::NONE,
-        )
+        let (mut load, has_begun) = (self.load(), token != FencingToken::NONE);
+        load.is_busy = self.header.is_busy();
+        if has_begun && self.mailbox.is_awaited() {
+            load.outside = self.mailbox.waiting() as u32;
+        }
+        admission.admit(load, deadline.into_std(), has_begun)
     }
 
     pub(crate) fn load(&self) -> MailboxLoad {

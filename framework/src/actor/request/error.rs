@@ -120,7 +120,7 @@ pub enum CallError {
     /// The node of a singleton, a keyed actor or a child has more calls than it can answer in time,
     /// and has refused this one. Not handled. Try again after a pause, or pass the refusal on.
     ///
-    /// A call that such an actor makes is never refused.
+    /// The calls that such actors make go first, and are refused last.
     Busy,
     /// The caller's credential does not allow this call, for this reason. Not handled.
     Denied(Arc<str>),

@@ -20,7 +20,7 @@ pub(crate) type Locating<A> =
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Waiter {
     Cast,
-    /// A call that is never refused.
+    /// A call whose actor starts under any load.
     Begun,
     /// A call with this deadline, which [admission](crate::admission) may refuse.
     New(Instant),
