@@ -185,6 +185,7 @@ impl OpenRecord {
                 }
             }
             next.end_effects(now);
+            next.extras.order_answers();
             let reminders = next.extras.reminders.iter();
             if reminders.filter(|it| !it.is_answer()).count() > REMINDERS_MAX {
                 return Err(SaveError::Failed(format!(

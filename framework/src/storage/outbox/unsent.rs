@@ -11,6 +11,9 @@
 //!
 //! The name of an effect's receiver is `effect:KIND`, and its method is the kind. A release without
 //! effects knows no such receiver, so it keeps the entry.
+//!
+//! An effect that a restore has dropped stays until it is answered, without its input and with a
+//! method that no kind can have. So no release runs it.
 
 use std::fmt;
 
@@ -27,6 +30,8 @@ pub(crate) const ATTEMPT_LASTS: u64 = 10 * 60_000;
 pub(crate) const RELEASED_MARK_LASTS: u64 = 60 * 60_000;
 /// The beginning of the receiver of each effect. The names of actors have a `/` instead.
 pub const EFFECT_RECEIVER: &str = "effect:";
+/// The method of an effect that a restore has dropped.
+const DROPPED: &str = "";
 /// The numbers that belong to one millisecond (D1).
 const NUMBERS_PER_MILLI: u64 = 1 << 16;
 
@@ -88,6 +93,24 @@ impl UnsentMessage {
             message,
             effect: Some(effect),
         }
+    }
+
+    /// Returns the rest of a message that a restore drops, if its actor waits for an answer.
+    pub(crate) fn into_dropped(mut self) -> Option<Self> {
+        self.answer_method()?;
+        DROPPED.clone_into(&mut self.message.method);
+        self.message.arguments.bytes.clear();
+        Some(self)
+    }
+
+    pub(super) fn is_dropped(&self) -> bool {
+        self.message.method == DROPPED
+    }
+
+    /// Returns the kind of an effect, also of one that is dropped.
+    pub(crate) fn effect_kind(&self) -> &str {
+        let name = self.to.parts().0;
+        name.strip_prefix(EFFECT_RECEIVER).unwrap_or(name)
     }
 
     pub(crate) fn is_ordered_effect(&self) -> bool {

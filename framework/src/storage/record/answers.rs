@@ -5,9 +5,11 @@
 //! tag 7    answered_from:u64 last_sequence:u64
 //! ```
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::change::{Change, DueTime};
 use super::encoding::PackedInput;
-use super::packed::{Contents, Reminder, SavedMessage};
+use super::packed::{Contents, Extras, Reminder, SavedMessage};
 use crate::mutations::ActorMutation;
 use crate::runtime::log_limiter::log_limited;
 use crate::storage::clock::ClockReading;
@@ -15,6 +17,8 @@ use crate::storage::{StoredState, UnsentMessage};
 
 /// The beginning of the name of each reminder that is an answer.
 pub(super) const ANSWER_NAME: &str = "quorate.answer.";
+/// The end of the name of an answer whose kind is ordered.
+const IN_ORDER: &str = ".in-order";
 /// The most answers in a record, and the size from which it takes no further one.
 const ANSWERS_MAX: usize = 256;
 const ANSWER_BYTES_MAX: usize = 64 << 10;
@@ -101,8 +105,13 @@ impl Contents {
             return false;
         }
         // Two lives of an outbox may have the same numbers.
-        let (kind, life) = (&effect.message.method, effect.mark.life as u64);
-        let name = format!("{ANSWER_NAME}{kind}.{number}.{life:x}");
+        let (kind, life) = (effect.effect_kind(), effect.mark.life as u64);
+        let order = if effect.is_ordered_effect() {
+            IN_ORDER
+        } else {
+            ""
+        };
+        let name = format!("{ANSWER_NAME}{kind}.{number}.{life:x}{order}");
         let message = SavedMessage {
             method: method.to_owned(),
             arguments: answer.clone(),
@@ -124,6 +133,34 @@ impl Contents {
             extras.effects.last_sequence = 0;
         }
     }
+}
+
+impl Extras {
+    /// Lets no answer of an ordered kind be due before an earlier one (F6). The list has them in
+    /// their order.
+    pub(crate) fn order_answers(&mut self) {
+        let mut latest = BTreeMap::new();
+        for Reminder { name, due, .. } in &mut self.reminders {
+            if let Some(kind) = ordered_kind(name) {
+                let latest = latest.entry(kind).or_insert(*due);
+                *latest = (*due).max(*latest);
+                *due = *latest;
+            }
+        }
+    }
+
+    /// Returns the reminders that wait for no earlier answer.
+    pub(super) fn unblocked(&self) -> impl Iterator<Item = &Reminder> {
+        let mut kinds = BTreeSet::new();
+        (self.reminders.iter())
+            .filter(move |it| ordered_kind(&it.name).is_none_or(|it| kinds.insert(it)))
+    }
+}
+
+/// Returns the kind in the name of an answer, if that kind is ordered.
+fn ordered_kind(name: &str) -> Option<&str> {
+    let rest = name.strip_prefix(ANSWER_NAME)?.strip_suffix(IN_ORDER)?;
+    rest.rsplitn(3, '.').nth(2)
 }
 
 impl Reminder {

@@ -147,8 +147,7 @@ impl Contents {
 impl Extras {
     /// Returns the reminder that runs first.
     pub(crate) fn next(&self) -> Option<&Reminder> {
-        self.reminders
-            .iter()
+        self.unblocked()
             .min_by_key(|it| (it.next_attempt(), it.number))
     }
 
