@@ -10,8 +10,9 @@ use bytes::Bytes;
 use super::clock::time_of;
 use super::entries::{ActorEntries, PAGE_ROWS_MAX, Spaces, Tail};
 use super::outbox::saved_at;
+use super::record::{KeyReceipt, ReplyFacts};
 use super::tables::StoredTable;
-use super::{RowRange, RowStore, SaveError, StoredState, UnsentMessage};
+use super::{Mark, RowRange, RowStore, SaveError, StoredState, UnsentMessage};
 
 /// The entries of a record, for display. If the actor runs, rows may be newer than the record.
 pub struct SavedEntries(pub(super) ActorEntries, pub(super) Spaces);
@@ -87,6 +88,40 @@ impl SavedEntries {
                 });
             }
         }
+        Ok(found)
+    }
+
+    /// Returns up to `limit` idempotency keys of a record in their order, from the key `from` on.
+    pub async fn replies(
+        record: &StoredState,
+        rows: Option<Arc<dyn RowStore>>,
+        from: &str,
+        limit: u16,
+    ) -> Result<Vec<ReplyFacts>, SaveError> {
+        let receipts = record.extras().unwrap_or_default().receipts;
+        let mut found = record.reply_facts();
+        found.retain(|it| *it.key >= *from);
+        if let Some(Self(entries, spaces)) = Self::of(record, rows) {
+            for space in spaces.expiring(0) {
+                let mut rest = Some(RowRange {
+                    from: KeyReceipt::entry_key(from),
+                    to: Mark::default().key(),
+                    is_reversed: false,
+                    limit: limit.clamp(1, PAGE_ROWS_MAX),
+                });
+                let enough = found.len() + usize::from(limit);
+                while let Some(range) = rest.take().filter(|_| found.len() < enough) {
+                    let page;
+                    (page, rest) = entries.page(space.id, range).await?;
+                    found.extend(
+                        page.iter()
+                            .filter_map(|it| receipts.facts_of_entry(&it.0, &it.1)),
+                    );
+                }
+            }
+        }
+        found.sort_by(|a, b| a.key.cmp(&b.key));
+        found.truncate(limit.into());
         Ok(found)
     }
 

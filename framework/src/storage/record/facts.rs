@@ -2,6 +2,7 @@
 
 use std::time::SystemTime;
 
+use super::key_receipts::ReplyFacts;
 use super::packed::{Contents, Reminder};
 use crate::storage::{StoredState, time_of};
 
@@ -56,6 +57,16 @@ impl StoredState {
     pub fn reminder_facts(&self) -> Vec<ReminderFacts> {
         let reminders = self.extras().unwrap_or_default().reminders;
         reminders.into_iter().map(ReminderFacts::from).collect()
+    }
+
+    /// Lists the idempotency keys that lie in the record itself, and not among its entries.
+    pub fn reply_facts(&self) -> Vec<ReplyFacts> {
+        let receipts = self.extras().unwrap_or_default().receipts;
+        receipts
+            .handled
+            .iter()
+            .map(|it| receipts.facts(it))
+            .collect()
     }
 
     /// As [`next_reminder`](Self::next_reminder), but unsent messages do not count.

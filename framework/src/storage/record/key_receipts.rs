@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::repetition::{SavedSignature, save_signature};
+use super::repetition::{SavedSignature, reply_as_json, save_signature};
 use crate::message::schema::OwnMethod;
 use crate::storage::StoredState;
 
@@ -37,7 +37,37 @@ pub(crate) struct KeyReceipts {
     pub(crate) signatures: Vec<SavedSignature>,
 }
 
+/// An idempotency key that an actor keeps, as an operator sees it.
+#[derive(Debug)]
+pub struct ReplyFacts {
+    /// The key.
+    pub key: String,
+    /// The time from which the key is dropped, in milliseconds since 1970.
+    pub end: u64,
+    /// The reply as JSON; `None` if none is kept, or its type is not known.
+    pub reply: Option<String>,
+}
+
 impl KeyReceipts {
+    pub(crate) fn facts(&self, receipt: &KeyReceipt) -> ReplyFacts {
+        let reply = receipt.reply.as_ref();
+        ReplyFacts {
+            key: receipt.key.clone(),
+            end: receipt.expires,
+            reply: reply.and_then(|it| reply_as_json(it, &self.signatures)),
+        }
+    }
+
+    /// Returns `None` for an entry that is no idempotency key.
+    pub(crate) fn facts_of_entry(&self, key: &[u8], value: &[u8]) -> Option<ReplyFacts> {
+        let key = key.strip_prefix(&*KeyReceipt::entry_key(""))?;
+        let receipt = KeyReceipt {
+            key: String::from_utf8_lossy(key).into_owned(),
+            ..KeyReceipt::decode(value)?
+        };
+        Some(self.facts(&receipt))
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.handled.is_empty() && self.signatures.is_empty()
     }

@@ -29,6 +29,7 @@ mod state_end;
 pub(crate) use self::change::{Change, DueTime};
 pub(crate) use self::encoding::{PackedInput, owned, put_bytes, put_state};
 pub use self::facts::ReminderFacts;
+pub use self::key_receipts::ReplyFacts;
 pub(crate) use self::key_receipts::{
     IDEMPOTENCY_KEY_BYTES_MAX, KeyReceipt, KeyReceipts, RECEIPT_LIFETIME, RECEIPTS_MAX,
 };

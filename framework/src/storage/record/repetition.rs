@@ -118,6 +118,14 @@ impl ReceivedCall {
     }
 }
 
+/// Returns a saved reply as JSON, if its signature is known.
+pub(super) fn reply_as_json(reply: &StoredState, saved: &[SavedSignature]) -> Option<String> {
+    let data = reply.data()?;
+    let listed = || Some(&*saved.iter().find(|it| it.shape == data.shape)?.text);
+    let signature = Signature::parse(data.schema().or_else(listed)?).ok()?;
+    signature.reply.json(data.body().as_bytes()).ok()
+}
+
 /// Saves the signature of a new receipt. If its shape already stands for other archives, as after a
 /// change of the numbers of variants, the reply gets the signature as a prefix.
 pub(super) fn save_signature(
