@@ -67,6 +67,10 @@ pub enum ActorMutation {
     AnswersForgotten,
     /// A failed batch of effects is tried again as a whole (F8).
     RepeatsWholeBatch,
+    /// A planned move neither waits for attempts, nor saves their results (F10).
+    MovesAmidAttempts,
+    /// A courier does not tell its store of the work that waits (F11).
+    WaitsInSilence,
     /// A pass over a table ends without regard to the entries that were put behind it (T12).
     SweepMissesPuts,
     /// Each write of the removal of a range counts as the effect of its message (T13).

@@ -45,9 +45,10 @@
 //! Lease, Validity      the end of a lease, its holds and its admission, and the work that waits
 //! PeerCheck            the guard and the end of a session, in `remote::SessionTerms`
 //! Redirector           held casts, early, refused and denied calls, absent actors, refs that move
-//! Saving               the system of its actor
+//! Saving               the system and the context of its actor
 //! SchemaCheck          the stored types of a program
-//! StateStore           rows, indexes, wake-ups, the hold of a restore, the status of the outbox
+//! StateStore           rows, indexes, wake-ups, the lifetime, the hold of a restore, the status of
+//!                      the outbox
 //! StoredState          the facts of a record, and its reduced forms
 //! System               the owning cluster; the resolvers of names, keys and marks; the methods
 //!                      that it has refused; the end of actors whose leases have expired;
@@ -94,21 +95,21 @@ pub use self::index_rows::{
 pub use crate::storage::StateIndexes;
 
 // Effects.
-pub use crate::actor::durable::EffectFunction;
-pub use crate::storage::EFFECT_RECEIVER;
+pub use crate::actor::durable::{EffectFunction, MovingEffects};
+pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
 // Durable messages and reminders whose actor does not run.
-pub use self::work::{deliver_unsent, retry_unsent};
+pub use self::work::{deliver_unsent, pause_ended, retry_unsent};
 pub use crate::storage::{
-    DurableAttempt, MarkHolder, MarkQuery, Released, drop_unsent, pause_after_death, read_mark,
-    release_mark,
+    CourierActivity, CourierPause, DurableAttempt, MarkHolder, MarkQuery, Released, WaitingKind,
+    WaitingWork, drop_unsent, pause_after_death, read_mark, release_mark,
 };
 
 // The contents of records, for operators, backups and restores.
 pub use crate::message::schema::{Schema, SchemaFile};
 pub use crate::storage::{
-    EntryContent, EntryFacts, EntryReader, Readability, ReminderFacts, RestoreHold, RestoredRecord,
-    SavedEntries, StoredTypes, UnsentFacts,
+    EntryContent, EntryFacts, EntryReader, Readability, ReminderFacts, ReplyFacts, RestoreHold,
+    RestoredRecord, SavedEntries, StoredTypes, UnsentFacts,
 };
 
 // The machine, which may be a simulated one.
@@ -118,7 +119,8 @@ pub use crate::runtime::lock::{Mutex, RwLock};
 pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work, trim_heap};
 pub use crate::runtime::private_files::{create_private_dirs, private_file};
 
-// The texts of errors.
+// The texts of errors, and warnings.
+pub use self::work::is_first_warning;
 pub use crate::runtime::private_text::PrivateText;
 
 // Deliberate faults.

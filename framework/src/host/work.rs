@@ -18,7 +18,9 @@ use crate::header::Header;
 use crate::header::eviction::Eviction;
 use crate::lease::Lease;
 use crate::runtime::erased::BoxFuture;
-use crate::storage::{Courier, SaveError, StateStore, StoredState, empty_outbox};
+use crate::storage::{
+    Courier, CourierActivity, CourierPause, SaveError, StateStore, StoredState, empty_outbox,
+};
 
 /// Returns whether the caller is a handler, a hook or a task of an actor.
 pub fn is_in_actor() -> bool {
@@ -123,14 +125,29 @@ pub fn refuse_as_busy<T: Send + 'static>(mut reply: ReplyPort<T>) {
 /// reminder with the answer of an effect. No actor may use the store until the future is dropped. A
 /// save may be in doubt then.
 ///
+/// `yields` is asked each second. After a true, the courier ends with its pause, which the next one
+/// `resumes` once it has ended.
+///
 /// # Errors
 /// The store has failed. The messages stay.
 pub async fn deliver_unsent(
-    system: System,
-    lease: Lease,
+    (system, lease): (System, Lease),
     store: Arc<dyn StateStore>,
-) -> Result<(), SaveError> {
-    empty_outbox(Courier::unattended(Arc::new(system), lease), store).await
+    resumes: Option<CourierPause>,
+    yields: &mut (dyn FnMut(CourierActivity) -> bool + Send),
+) -> Result<Option<CourierPause>, SaveError> {
+    let courier = Courier::unattended(Arc::new(system), lease, resumes);
+    empty_outbox(courier, store, yields).await
+}
+
+/// Completes at the time of a courier's next batch, or when an operator asks for a retry.
+pub async fn pause_ended(system: &System, pause: CourierPause) {
+    pause.ended(system.courier_pauses()).await;
+}
+
+/// Returns true once for each topic and name in a system, so that the log has a warning once.
+pub fn is_first_warning(system: &System, topic: &'static str, name: &'static str) -> bool {
+    system.repetitions().is_first_warning([topic, "", name])
 }
 
 /// Lets the courier of a record's outbox send at once, if it runs in this system.

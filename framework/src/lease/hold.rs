@@ -36,6 +36,9 @@ pub(crate) struct HoldState {
     is_held: AtomicBool,
     /// The number of actors whose handler, start or stop waits.
     busy: AtomicUsize,
+    /// Whether a planned move has begun. The lock of each kind of effect orders it: an attempt
+    /// that has missed this flag is in the list that the move reads afterwards.
+    is_moving: AtomicBool,
     actors: Mutex<WaitingActors>,
 }
 
@@ -80,6 +83,18 @@ impl Lease {
     #[must_use]
     pub fn never_held(self) -> Self {
         Self { hold: None, ..self }
+    }
+}
+
+impl Lease {
+    pub(crate) fn set_moving(&self, is_moving: bool) {
+        if let Some(state) = &self.hold {
+            state.is_moving.store(is_moving, Ordering::Relaxed);
+        }
+    }
+
+    pub(crate) fn is_moving(&self) -> bool {
+        (self.hold.as_ref()).is_some_and(|it| it.is_moving.load(Ordering::Relaxed))
     }
 }
 

@@ -252,6 +252,10 @@ impl Receivers for System {
     fn run_effects(&self, job: EffectJob) -> BoxFuture<'static, EffectOutcome> {
         EffectRunners::run(self, job)
     }
+
+    fn has_attempt(&self, life: u128) -> bool {
+        self.effects().has_attempt(life)
+    }
 }
 
 impl System {

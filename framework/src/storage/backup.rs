@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::entries::{PAGE_ROWS_MAX, Space, SpaceKind, Spaces, Tail};
-use super::record::{PackedInput, put_bytes};
+use super::record::{Extras, KeyReceipts, PackedInput, ReplyFacts, put_bytes};
 use super::tables::StoredTable;
 use super::{
     Contents, ROW_KEY_BYTES_MAX, RowKey, RowRange, RowSpace, SaveError, SavedEntries, SpaceId,
@@ -25,6 +25,7 @@ const END: &[u8] = &[0xff; 10];
 #[derive(Debug, Default)]
 pub struct EntryReader {
     spaces: Spaces,
+    receipts: KeyReceipts,
     schemas: BTreeMap<Bytes, Bytes>,
     schema_bytes: usize,
 }
@@ -43,7 +44,12 @@ pub enum EntryContent {
 }
 
 /// Puts a record of a backup together again, with new spaces.
-pub struct RestoredRecord(Contents, Tail);
+pub struct RestoredRecord {
+    contents: Contents,
+    tail: Tail,
+    /// The outbox, if its messages are dropped, and whether an effect there wants an answer.
+    dropped: Option<(SpaceId, bool)>,
+}
 
 #[doc(hidden)]
 impl StoredState {
@@ -85,13 +91,14 @@ impl SavedEntries {
 impl EntryReader {
     /// Begins with the record of an actor. Returns `None` if its spaces are damaged.
     pub fn of(record: &StoredState) -> Option<Self> {
-        let spaces = if record.has_entries() {
-            record.extras()?.spaces
+        let extras = if record.has_entries() {
+            record.extras()?
         } else {
-            Spaces::default()
+            Extras::default()
         };
         Some(Self {
-            spaces,
+            spaces: extras.spaces,
+            receipts: extras.receipts,
             ..Self::default()
         })
     }
@@ -148,7 +155,11 @@ impl EntryReader {
 
 impl RestoredRecord {
     /// Begins with a record that has entries. Returns `None` if it is damaged.
-    pub fn new(record: StoredState, new_space: impl Fn() -> SpaceId) -> Option<Self> {
+    pub fn new(
+        record: StoredState,
+        keeps_outbox: bool,
+        new_space: impl Fn() -> SpaceId,
+    ) -> Option<Self> {
         let (mut contents, mut tail) = (Contents::unpack(Some(record))?, Tail::default());
         let spaces = &mut contents.extras.spaces;
         for space in &mut spaces.0 {
@@ -158,18 +169,21 @@ impl RestoredRecord {
         for space in spaces.0.iter().filter(|it| it.has_rows) {
             tail.note_created(space.id);
         }
-        Some(Self(contents, tail))
+        let dropped = spaces
+            .outbox()
+            .filter(|_| !keeps_outbox)
+            .map(|it| (it, false));
+        Some(Self {
+            contents,
+            tail,
+            dropped,
+        })
     }
 
     /// Returns the spaces that the store must create.
     pub fn row_spaces(&self) -> Vec<RowSpace> {
-        self.0
-            .extras
-            .spaces
-            .0
-            .iter()
-            .filter_map(Space::in_store)
-            .collect()
+        let spaces = self.contents.extras.spaces.0.iter();
+        spaces.filter_map(Space::in_store).collect()
     }
 
     /// Adds an entry to the tail, or else to the rows that the caller must write. Returns the size
@@ -178,28 +192,35 @@ impl RestoredRecord {
         &mut self,
         space: usize,
         key: Bytes,
-        value: Bytes,
+        mut value: Bytes,
         rows: &mut Vec<(RowKey, Option<Bytes>)>,
     ) -> Option<usize> {
-        let space = self.0.extras.spaces.0.get(space).filter(|_| is_key(&key))?;
+        let spaces = &self.contents.extras.spaces;
+        let space = spaces.0.get(space).filter(|_| is_key(&key))?;
+        if let Some((_, wants_answer)) = self.dropped.as_mut().filter(|it| it.0 == space.id) {
+            let unsent = UnsentMessage::decode_all(0, &[(key.clone(), value)]);
+            let Some(rest) = unsent.and_then(|mut it| it.pop()?.0.into_dropped()) else {
+                return Some(self.tail.bytes());
+            };
+            (value, *wants_answer) = (rest.entry().1, true);
+        }
         if space.has_rows {
             rows.push(((space.id, key), Some(value)));
         } else {
-            self.1.set(0, (space.id, key), Some(value));
+            self.tail.set(0, (space.id, key), Some(value));
         }
-        Some(self.1.bytes())
+        Some(self.tail.bytes())
     }
 
     /// Returns the record, which may be saved once its rows are.
-    pub fn finish(self, keeps_outbox: bool) -> Option<StoredState> {
-        let Self(mut contents, tail) = self;
-        let spaces = &mut contents.extras.spaces;
-        spaces.remove(spaces.outbox().filter(|_| !keeps_outbox));
-        contents.extras.tail = tail.encode(0, spaces);
-        if !keeps_outbox {
-            contents.extras.effects = contents.extras.effects.forgotten();
+    pub fn finish(mut self) -> Option<StoredState> {
+        let extras = &mut self.contents.extras;
+        if let Some((outbox, false)) = self.dropped {
+            extras.spaces.remove(Some(outbox));
+            extras.effects = extras.effects.forgotten();
         }
-        contents.pack()
+        extras.tail = self.tail.encode(0, &extras.spaces);
+        self.contents.pack()
     }
 }
 

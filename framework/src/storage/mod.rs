@@ -54,15 +54,18 @@ pub(crate) use self::outbox::{
     BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, EffectJob,
     EffectOutcome, Mark, Receivers, SavedEffect, UnsentMessage, saved_at,
 };
-pub use self::outbox::{DurableAttempt, EFFECT_RECEIVER, GaveUp, MarkHolder, MarkQuery, Released};
+pub use self::outbox::{
+    CourierActivity, CourierPause, DurableAttempt, EFFECT_RECEIVER, GaveUp, MarkHolder, MarkQuery,
+    Released, WaitingKind, WaitingWork,
+};
 pub(crate) use self::pauses::backoff;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::{Receipts, ReceivedAttempt};
-pub use self::record::ReminderFacts;
 pub(crate) use self::record::{
     AttemptAnswer, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedCall, Reminder,
     Risk, SavedMessage, digest,
 };
+pub use self::record::{ReminderFacts, ReplyFacts};
 pub use self::restore_hold::RestoreHold;
 pub use self::stored::StoredState;
 pub(crate) use self::stored::archive_of;
@@ -75,4 +78,4 @@ pub(crate) use self::tables::{StoredTable, Sweep, expiry_of, sealed, value_head}
 pub(crate) use self::types::UsedTables;
 pub use self::types::{Readability, StoredTypes};
 pub(crate) use self::unattended::empty_outbox;
-pub use self::unattended::{drop_unsent, read_mark, release_mark};
+pub use self::unattended::{EffectResults, drop_unsent, read_mark, release_mark};

@@ -260,7 +260,8 @@ impl OpenRecord {
                 tokio::join!(
                     shared.write_back(&*clock),
                     courier.run(&shared.outbox, &*store),
-                    shared.outbox.update_indexes(&*store)
+                    shared.outbox.update_indexes(&*store),
+                    shared.outbox.report_waiting(&*store)
                 );
             } else if !is_shared {
                 shared.write_back(&*clock).await;

@@ -1,26 +1,54 @@
 //! Work on the entries of an actor without that actor: for its cluster, and for operators.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
 
 use super::entries::EntryChange;
 use super::record::PackedInput;
-use super::{Change, Courier, GaveUp, Mark, MarkQuery, OpenRecord, SaveError, StateStore};
+use super::{
+    Change, Courier, CourierActivity, CourierPause, GaveUp, Mark, MarkQuery, OpenRecord, SaveError,
+    StateStore, StoredState, UnsentMessage,
+};
+use crate::header::ref_name::RefName;
 
-/// Delivers the outbox in a store. Completes when it is empty, or when the answer of an effect is
-/// saved, for which the actor must start.
+/// The time between two questions whether a courier must make room for others.
+const YIELD_CHECK: Duration = Duration::from_secs(1);
+
+/// The results of some effects of one actor: by life, lane and first number, the last number of an
+/// attempt and its answer.
+#[derive(Debug, Default)]
+pub struct EffectResults(BTreeMap<(u128, RefName, u64), (u64, StoredState)>);
+
+/// See [`deliver_unsent`](crate::host::deliver_unsent).
 pub(crate) async fn empty_outbox(
     courier: Courier,
     store: Arc<dyn StateStore>,
-) -> Result<(), SaveError> {
-    let mut record = load(OpenRecord::new(store, Some(courier))).await?;
+    yields: &mut (dyn FnMut(CourierActivity) -> bool + Send),
+) -> Result<Option<CourierPause>, SaveError> {
+    let mut record = load(OpenRecord::new(store, Some(courier.clone()))).await?;
     let reminders = record.contents().extras.reminders.len();
+    let mut check_at = Instant::now() + YIELD_CHECK;
     while let Some(entries) = record.sending()
         && record.contents().extras.reminders.len() == reminders
     {
-        entries.outbox.needs_write().await;
-        save(&mut record, EntryChange::Deliveries).await?;
+        if Instant::now() >= check_at {
+            let (activity, pause) = entries.outbox.activity(&courier);
+            if yields(activity) {
+                return Ok(Some(pause));
+            }
+            check_at = Instant::now() + YIELD_CHECK;
+        }
+        if timeout_at(check_at, entries.outbox.needs_write())
+            .await
+            .is_ok()
+        {
+            save(&mut record, EntryChange::Deliveries).await?;
+        }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// Drops the messages with these numbers, while no actor or courier uses the store. Returns how
@@ -32,14 +60,49 @@ pub async fn drop_unsent(
     store: Arc<dyn StateStore>,
     numbers: Vec<u64>,
 ) -> Result<usize, SaveError> {
+    let numbers: BTreeSet<_> = numbers.into_iter().collect();
+    let chosen = |it: &UnsentMessage| numbers.contains(&it.mark.number);
+    end_unsent(store, &chosen, &GaveUp::answer_for_dropped).await
+}
+
+impl EffectResults {
+    pub(crate) fn add(
+        &mut self,
+        lane: RefName,
+        (life, first): (u128, u64),
+        last: u64,
+        answer: StoredState,
+    ) {
+        self.0.insert((life, lane, first), (last, answer));
+    }
+
+    /// Saves those results whose effects are still in the outbox, while no actor or courier uses
+    /// the store.
+    ///
+    /// # Errors
+    /// The store has failed. The effects that it still has run again.
+    pub async fn save(self, store: Arc<dyn StateStore>) -> Result<(), SaveError> {
+        let answer = |it: &UnsentMessage| {
+            let place = |number| (it.mark.life, it.to.clone(), number);
+            let (_, (last, answer)) = self.0.range(place(0)..=place(it.mark.number)).next_back()?;
+            (it.mark.number <= *last).then(|| answer.clone())
+        };
+        end_unsent(store, &|it| answer(it).is_some(), &answer).await?;
+        Ok(())
+    }
+}
+
+/// Ends the chosen messages, and returns the number of those that have left the record.
+async fn end_unsent(
+    store: Arc<dyn StateStore>,
+    chosen: &(dyn Fn(&UnsentMessage) -> bool + Sync),
+    answer: &(dyn Fn(&UnsentMessage) -> Option<StoredState> + Sync),
+) -> Result<usize, SaveError> {
     let mut record = load(OpenRecord::new(store, None)).await?;
     let Some(entries) = record.sending().cloned() else {
         return Ok(0);
     };
-    let count = entries
-        .outbox
-        .lock()
-        .drop_all(&numbers.into_iter().collect(), GaveUp::answer_for_dropped);
+    let count = entries.outbox.lock().end_all(chosen, answer);
     while entries.outbox.lock().write_at().is_some() {
         save(&mut record, EntryChange::Deliveries).await?;
     }

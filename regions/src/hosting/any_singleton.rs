@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use quorate::remote::{ActorAddress, Peer};
-use quorate::{Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, System};
+use quorate::{Actor, ActorRef, ChildSpec, Lease, Name, Redirector, Shutdown, StartError, System};
 
 use super::{AnyActorRef, LeaseStore};
 
@@ -14,6 +14,7 @@ pub(super) trait SingletonSpec: Send + Sync {
     fn needs_store(&self) -> bool;
     fn has_store(&self) -> bool;
     fn has_lifetime(&self) -> bool;
+    fn shutdown(&self) -> Shutdown;
     /// Starts an instance. It saves in `store`, unless the spec has a store of its own.
     fn spawn<'a>(
         &self,
@@ -37,6 +38,10 @@ impl<A: Actor> SingletonSpec for ChildSpec<A> {
 
     fn has_lifetime(&self) -> bool {
         self.lifetime().is_some()
+    }
+
+    fn shutdown(&self) -> Shutdown {
+        self.policy().shutdown
     }
 
     fn spawn<'a>(

@@ -4,6 +4,7 @@
 //! The manager decides when. The actor runs in the user's system, on the user's runtime, and no
 //! other code spawns it.
 
+mod moving;
 mod operator;
 
 use std::any::Any;
@@ -23,6 +24,7 @@ use tokio::time::Instant;
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 
+pub(crate) use self::moving::save_results;
 use super::any_actor_ref::AnyActorRef;
 use super::any_singleton::{SingletonRedirector, SingletonSpec};
 use super::held_data::HeldData;
@@ -160,6 +162,8 @@ pub(crate) struct HostedSingleton {
     wanted_until: Mutex<Option<Instant>>,
     /// Held while an operator changes the saved data. The end of the actor is reported afterwards.
     repair: Arc<tokio::sync::Mutex<()>>,
+    /// Held from the stop for a move until the results of effects are saved, to the same end.
+    moving: Arc<tokio::sync::Mutex<()>>,
     /// The session to the present holder. Dropping it would close the session.
     remote_session: Mutex<Option<Arc<Peer>>>,
     /// Whether a stop was requested under the last lease. That ends a pause before the start.
@@ -187,6 +191,7 @@ impl HostedSingleton {
             is_paused: false,
             wanted_until: Mutex::default(),
             repair: Arc::default(),
+            moving: Arc::default(),
             remote_session: Mutex::new(None),
             stops: watch::Sender::default(),
             runtime: Handle::current(),
@@ -277,13 +282,14 @@ impl SingletonHost for HostedSingleton {
         if self.is_paused {
             return Box::pin(self.stop_requested());
         }
-        let repair = Arc::clone(&self.repair);
+        let (repair, moving) = (Arc::clone(&self.repair), Arc::clone(&self.moving));
         let (local, system) = (self.local(), self.system.clone());
         Box::pin(async move {
             if let Some(actor) = local {
                 actor.gone().await;
                 // The supervisor answers this only when it no longer restarts the actor.
                 actor.terminate(&system).await;
+                drop(moving.lock().await);
                 drop(repair.lock().await);
             }
         })
@@ -303,15 +309,10 @@ impl SingletonHost for HostedSingleton {
     }
 
     fn stop_for_move(self: Arc<Self>, _: bool) -> Task<Result<(), Obstacle>> {
-        let local = self.local();
-        self.stops.send_replace(true);
-        self.redirector.clear();
-        Box::pin(async move {
-            match local {
-                Some(actor) if !actor.terminate(&self.system).await => Err(Obstacle::Stuck),
-                _ => Ok(()),
-            }
-        })
+        match self.store() {
+            Some(leased) => Box::pin(async move { self.stop_after_attempts(leased).await }),
+            None => self.stop_at_once(),
+        }
     }
 
     fn expire_lease(&self) {

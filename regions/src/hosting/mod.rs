@@ -39,7 +39,9 @@ pub(crate) use hold::SavedHold;
 pub(crate) use hold::{HoldForm, SplitState};
 #[cfg(feature = "admin")]
 pub(crate) use host::NOT_RUNNING;
-pub(crate) use host::{HostedSingleton, KILL_AFTER, KILL_WAIT, Obstacle, START_MAX, SingletonHost};
+pub(crate) use host::{
+    HostedSingleton, KILL_AFTER, KILL_WAIT, Obstacle, START_MAX, SingletonHost, save_results,
+};
 pub(crate) use problems::{LeaseProblems, NodeProblems};
 pub(crate) use shapes::Shapes;
 #[cfg(feature = "cli")]

@@ -3,16 +3,19 @@
 //! The code that runs actors notes what happens in the [`LeaseProblems`] of their lease. The
 //! manager's driver reviews all of them about once a second, on the thread that renews leases.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
-use quorate::host::{AdmissionQueue, Mutex, admission_queue};
+use quorate::host::{AdmissionQueue, Mutex, WaitingWork, admission_queue};
 use quorate::{ExitReason, StartError, StoredState, System};
 
 use crate::cluster_time::ClusterTime;
 use crate::id::{ResourceId, name_of};
-use crate::report::{ActorProblem, Finding, ProblemReport, ProblemTable, Subject, metrics};
+use crate::report::{
+    ActorProblem, Finding, ProblemReport, ProblemTable, Subject, WAITING_KINDS, WaitingTotal,
+    WorkSource, metrics,
+};
 
 /// The problems of the actors under one lease.
 pub(crate) struct LeaseProblems {
@@ -33,6 +36,8 @@ pub(crate) struct NodeProblems {
     /// The time after which a save ends in doubt.
     term: Duration,
     report: ProblemReport,
+    /// The names whose metrics say that work waits.
+    with_waiting: BTreeSet<String>,
 }
 
 impl LeaseProblems {
@@ -63,8 +68,23 @@ impl LeaseProblems {
         let reminders = state.map(StoredState::reminder_facts).unwrap_or_default();
         // Most saves have no reminder, and need not take the lock of the node's clock.
         let now = (!reminders.is_empty()).then(|| self.clock.earliest_guess());
-        self.table()
-            .note_reminders(now.unwrap_or_default(), key, &reminders);
+        let mut table = self.table();
+        table.note_reminders(now.unwrap_or_default(), key, &reminders);
+        end_waiting(&mut table, key, state);
+    }
+
+    /// Notes a state that is loaded or saved without its actor.
+    pub(crate) fn note_unattended(&self, key: &str, state: Option<&StoredState>) {
+        let reminders = state.map(StoredState::reminder_facts).unwrap_or_default();
+        let (now, mut table) = (self.clock.earliest_guess(), self.table());
+        table.note_answers(now, key, &reminders);
+        end_waiting(&mut table, key, state);
+    }
+
+    /// Notes all work that waits in the outbox of a key.
+    pub(crate) fn note_waiting(&self, key: &str, work: Vec<WaitingWork>) {
+        let now = self.clock.earliest_guess();
+        (self.table().waiting).set(now, WorkSource::Outbox, key, work);
     }
 
     /// Notes the reminders of a key whose actor does not run, and so cannot be late.
@@ -128,6 +148,7 @@ impl NodeProblems {
             admissions: BTreeMap::new(),
             term,
             report: ProblemReport::default(),
+            with_waiting: BTreeSet::new(),
         }
     }
 
@@ -162,6 +183,7 @@ impl NodeProblems {
     pub(crate) fn review(&mut self) -> Vec<String> {
         self.note_refused_methods();
         self.note_refused_calls();
+        self.measure_waiting();
         let all = self.leases.values().map(Arc::as_ref);
         let all = all.chain(self.admissions.values().map(|(_, problems)| problems));
         let all = all.chain(self.refused.values());
@@ -175,6 +197,34 @@ impl NodeProblems {
                 metrics::refused(name, calls);
                 problems.note_failure(ActorProblem::Overloaded, "", String::new());
             }
+            if queue.take_expiries() {
+                problems.note_failure(ActorProblem::CallsExpire, "", String::new());
+            }
+        }
+    }
+
+    fn measure_waiting(&mut self) {
+        type Totals = [WaitingTotal; WAITING_KINDS.len()];
+        let before = std::mem::take(&mut self.with_waiting).into_iter();
+        let mut totals: BTreeMap<_, Totals> = before.map(|it| (it, Totals::default())).collect();
+        for lease in self
+            .leases
+            .values()
+            .filter(|it| !it.table().waiting.is_empty())
+        {
+            let (now, name) = (lease.clock.earliest_guess(), lease.name().to_owned());
+            self.with_waiting.insert(name.clone());
+            for (total, (kind, _)) in totals
+                .entry(name)
+                .or_default()
+                .iter_mut()
+                .zip(WAITING_KINDS)
+            {
+                total.add(lease.table().waiting.total(now, kind));
+            }
+        }
+        for (name, totals) in totals {
+            metrics::waiting(&name, totals);
         }
     }
 
@@ -190,6 +240,14 @@ impl NodeProblems {
             let problems = self.refused.entry(actor).or_insert_with(new);
             problems.note_failure(kind, method.unwrap_or_default(), String::new());
         }
+    }
+}
+
+/// Forgets the work in the outbox of a key whose state has no outbox any more.
+fn end_waiting(table: &mut ProblemTable, key: &str, state: Option<&StoredState>) {
+    let is_noted = !table.waiting.of(WorkSource::Outbox, key).is_empty();
+    if is_noted && !state.is_some_and(StoredState::has_outbox) {
+        table.waiting.clear(WorkSource::Outbox, key);
     }
 }
 

@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
-use quorate::host::{AdmissionQueue, RestoreHold, RowStore};
+use quorate::host::{AdmissionQueue, RestoreHold, RowStore, WaitingWork};
 use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
@@ -181,6 +181,10 @@ impl StateStore for LeaseStore {
     fn note_undelivered(&self, problem: Option<&str>) -> bool {
         self.problems.note_undelivered("", problem);
         true
+    }
+
+    fn note_waiting(&self, work: Vec<WaitingWork>) {
+        self.problems.note_waiting("", work);
     }
 
     fn bytes_max(&self) -> usize {

@@ -6,15 +6,14 @@ use std::sync::Arc;
 use quorate::host::Mutex;
 use tokio::sync::{Notify, OwnedMutexGuard};
 
-/// The lock of each key in use, with the number of its users.
-type Locks = HashMap<String, (Arc<tokio::sync::Mutex<()>>, usize)>;
+/// The lock of each key in use, with the number of its users, and the means to tell its holder of
+/// a further user.
+type Locks = HashMap<String, (Arc<tokio::sync::Mutex<()>>, usize, Option<Arc<Notify>>)>;
 
 /// Lets one task at a time work on a key, in the order of arrival.
 #[derive(Default)]
 pub(crate) struct KeyLocks {
     locks: Mutex<Locks>,
-    /// Notified when a task asks for a key that is in use.
-    contention: Notify,
 }
 
 /// Releases the key when it is dropped.
@@ -28,10 +27,10 @@ impl KeyLocks {
     pub(crate) async fn lock<'a>(&'a self, key: &'a str) -> KeyGuard<'a> {
         let lock = {
             let mut locks = self.locks.lock();
-            let (lock, users) = locks.entry(key.to_owned()).or_default();
+            let (lock, users, contention) = locks.entry(key.to_owned()).or_default();
             *users += 1;
-            if *users > 1 {
-                self.contention.notify_waiters();
+            if let Some(contention) = contention {
+                contention.notify_one();
             }
             Arc::clone(lock)
         };
@@ -55,11 +54,11 @@ impl KeyGuard<'_> {
     /// Completes when another task waits for this key.
     pub(crate) async fn contended(&self) {
         loop {
-            let contention = self.locks.contention.notified();
-            if matches!(self.locks.locks.lock().get(self.key), Some((_, 2..))) {
-                return;
-            }
-            contention.await;
+            let contention = match self.locks.locks.lock().get_mut(self.key) {
+                Some((_, ..2, contention)) => Arc::clone(contention.get_or_insert_default()),
+                _ => return,
+            };
+            contention.notified().await;
         }
     }
 }
@@ -68,7 +67,7 @@ impl Drop for KeyGuard<'_> {
     fn drop(&mut self) {
         let mut locks = self.locks.locks.lock();
         match locks.get_mut(self.key) {
-            Some((_, users @ 2..)) => *users -= 1,
+            Some((_, users @ 2.., _)) => *users -= 1,
             _ => drop(locks.remove(self.key)),
         }
     }

@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use quorate::host::{Mutex, erased};
-use quorate::{SaveError, StateStore, StoredState};
+use quorate::{SaveError, StateStore};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
 
 use crate::config::StoreKind;
+use crate::hosting::LeaseProblems;
 use crate::hosting::Shapes;
 use crate::lease::STATE_BYTES_MAX;
 use crate::mutations::Mutation;
@@ -308,12 +309,8 @@ impl ShardRecords {
         *self.failure.lock() = failure;
     }
 
-    pub(crate) fn note_undelivered(&self, key: &str, problem: Option<&str>) {
-        self.backend.problems().note_undelivered(key, problem);
-    }
-
-    pub(crate) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
-        self.backend.problems().note_reminders(key, state);
+    pub(crate) fn lease_problems(&self) -> &LeaseProblems {
+        self.backend.problems()
     }
 
     /// Loads a key from the store, and copies it from the source if it is missing.

@@ -3,11 +3,12 @@
 //! A table belongs to one lease, so it knows only the keys that this holder has loaded. The only
 //! key of a singleton is the empty one. The times are those of the regions' clock.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
-use quorate::host::ReminderFacts;
+use quorate::host::{ReminderFacts, WaitingKind, WaitingWork};
 
+use super::waiting::{WAITING_KINDS, WaitingTable, WorkSource};
 use crate::records::WallTime;
 
 /// A reminder counts as late when it has been due for so long.
@@ -30,6 +31,8 @@ pub(crate) enum ActorProblem {
     RestoreHold,
     /// The node refuses calls, because it could not answer them in time. The key is empty.
     Overloaded,
+    /// The deadlines of calls pass in a mailbox. The key is empty.
+    CallsExpire,
     /// The node runs as many keyed actors as it may, and can evict none.
     TooManyActors,
     /// No node's program reads the saved state, or the arguments of a child.
@@ -57,6 +60,8 @@ pub(crate) enum ActorProblem {
     ReminderFails,
     /// This program lacks the method of a reminder, or cannot read its arguments.
     ReminderUnreadable,
+    /// Work has waited for a minute, and no other problem says why.
+    WorkWaits,
     /// The last save was near the limit of a record.
     LargeState,
 }
@@ -68,6 +73,7 @@ impl ActorProblem {
             Self::Blocked => "blocked",
             Self::RestoreHold => "restore_hold",
             Self::Overloaded => "overloaded",
+            Self::CallsExpire => "calls_expire",
             Self::TooManyActors => "too_many_actors",
             Self::UnknownState => "unknown_state",
             Self::SchemaMismatch => "schema_mismatch",
@@ -83,6 +89,7 @@ impl ActorProblem {
             Self::ReminderLate => "reminder_late",
             Self::ReminderFails => "reminder_fails",
             Self::ReminderUnreadable => "reminder_unreadable",
+            Self::WorkWaits => "work_waits",
             Self::LargeState => "large_state",
         }
     }
@@ -96,6 +103,8 @@ pub(crate) struct Finding {
     pub(crate) key: String,
     pub(crate) detail: String,
     pub(crate) count: usize,
+    /// The time since which the work of that key waits; 0 for other kinds of problems.
+    pub(crate) since: u64,
 }
 
 /// The problems of the actors under one lease.
@@ -106,6 +115,7 @@ pub(crate) struct ProblemTable {
     next_reminders: HashMap<String, (WallTime, WallTime)>,
     /// The same reminders by the time at which they are late, with their texts.
     by_lateness: BTreeMap<(WallTime, String), String>,
+    pub(crate) waiting: WaitingTable,
 }
 
 struct Noted {
@@ -140,6 +150,7 @@ impl ProblemTable {
             let found = reminders.iter().find(|it| problem_of(it) == Some(kind));
             self.set(kind, key, found.map(phrase));
         }
+        self.note_answers(now, key, reminders);
         let next = reminders.iter().min_by_key(|it| it.due);
         let due = next.map(|it| WallTime::from(it.due));
         // A save that leaves the next reminder as it is must not give that reminder more time.
@@ -153,6 +164,24 @@ impl ProblemTable {
             self.next_reminders.insert(key.to_owned(), (due, late_at));
             self.by_lateness.insert((late_at, key.into()), phrase(next));
         }
+    }
+
+    /// Notes the answers among the reminders of a key. A failure moves the time of a reminder, so
+    /// their age stays until the next one is an answer that has not failed.
+    pub(crate) fn note_answers(&mut self, now: WallTime, key: &str, reminders: &[ReminderFacts]) {
+        let mut answers = reminders.iter().filter(|it| it.is_answer());
+        let known = self.waiting.of(WorkSource::Reminders, key).first();
+        let work = answers.next().map(|first| {
+            let due = WallTime::from(first.due).min(now).0;
+            let known = known.filter(|_| first.failures > 0);
+            WaitingWork {
+                kind: WaitingKind::Answer,
+                count: 1 + answers.count(),
+                since: known.map_or(due, |it| it.since.min(due)),
+                name: first.method.clone(),
+            }
+        });
+        (self.waiting).set(now, WorkSource::Reminders, key, work.into_iter().collect());
     }
 
     /// Notes that the actor of a key has started.
@@ -170,6 +199,10 @@ impl ProblemTable {
     /// Forgets the problems of a key whose record was deleted. Its outbox is never deleted (D8).
     pub(crate) fn note_deletion(&mut self, key: &str) {
         self.note_end(key);
+        // The next courier tells of the outbox again.
+        for source in [WorkSource::Outbox, WorkSource::Reminders] {
+            self.waiting.clear(source, key);
+        }
         self.noted.retain(|kind, keys| {
             if !matches!(kind, ActorProblem::Undelivered | ActorProblem::RestoreHold) {
                 keys.remove(key);
@@ -180,7 +213,7 @@ impl ProblemTable {
 
     /// Returns whether [`review`](Self::review) finds nothing at any time.
     pub(crate) fn is_empty(&self) -> bool {
-        self.noted.is_empty() && self.by_lateness.is_empty()
+        self.noted.is_empty() && self.by_lateness.is_empty() && self.waiting.is_empty()
     }
 
     /// Returns the number of keys that are noted with a kind of problem.
@@ -195,7 +228,10 @@ impl ProblemTable {
             !keys.is_empty()
         });
         let unknown = self.noted.get(&ActorProblem::UnknownState);
-        let noted = self.noted.iter().filter_map(|(&kind, keys)| {
+        let is_overloaded = self.noted.contains_key(&ActorProblem::Overloaded);
+        let noted = self.noted.iter();
+        let noted = noted.filter(|(kind, _)| **kind != ActorProblem::CallsExpire || !is_overloaded);
+        let noted = noted.filter_map(|(&kind, keys)| {
             // The unknown state is the cause of such a start's failure, and has the better remedy.
             let is_explained = |key: &str| {
                 kind == ActorProblem::StartFails && unknown.is_some_and(|it| it.contains_key(key))
@@ -209,7 +245,48 @@ impl ProblemTable {
             .take_while(|((at, _), _)| *at <= now);
         let late = late.take(KEYS_MAX).map(|((_, key), text)| (key, text));
         let late = Finding::of(ActorProblem::ReminderLate, late);
-        noted.chain(late).collect()
+        noted.chain(late).chain(self.oldest_work(now)).collect()
+    }
+
+    /// Returns the work that has waited longest, among that whose cause the status does not name.
+    fn oldest_work(&self, now: WallTime) -> Option<Finding> {
+        if self.noted.contains_key(&ActorProblem::RestoreHold) {
+            return None;
+        }
+        let overdue = WAITING_KINDS.into_iter().flat_map(|(kind, _)| {
+            let all = self.waiting.overdue(now, kind);
+            let unexplained = all.filter(move |(_, key, _)| !self.explains(now, kind, key));
+            unexplained.take(KEYS_MAX).map(move |it| (it, kind))
+        });
+        let overdue: Vec<_> = overdue.collect();
+        let &((since, key, name), kind) = overdue.iter().min()?;
+        let detail = match kind {
+            WaitingKind::Effect if name.is_empty() => "an effect that a restore has dropped".into(),
+            WaitingKind::Effect => format!("an effect of the kind `{name}`"),
+            WaitingKind::Answer => format!("{ANSWER} for the method `{name}`"),
+            WaitingKind::Message => format!("a durable message for the method `{name}`"),
+            WaitingKind::IndexChange => "a change of its indexes".to_owned(),
+        };
+        let keys: BTreeSet<_> = overdue.iter().map(|((_, key, _), _)| key).collect();
+        Some(Finding {
+            kind: ActorProblem::WorkWaits,
+            key: key.to_owned(),
+            detail,
+            count: keys.len(),
+            since,
+        })
+    }
+
+    fn explains(&self, now: WallTime, work: WaitingKind, key: &str) -> bool {
+        use ActorProblem as P;
+        let has = |kind, key| self.noted.get(&kind).is_some_and(|it| it.contains_key(key));
+        let is_late = || self.next_reminders.get(key).is_some_and(|it| it.1 <= now);
+        let of_reminders = [P::ReminderFails, P::ReminderCrashes, P::ReminderUnreadable];
+        match work {
+            WaitingKind::Effect | WaitingKind::Message => has(P::Undelivered, key),
+            WaitingKind::Answer => is_late() || of_reminders.into_iter().any(|it| has(it, key)),
+            WaitingKind::IndexChange => has(P::IndexLags, key),
+        }
     }
 
     fn unwatch(&mut self, key: &str) {
@@ -265,6 +342,7 @@ impl Finding {
             key: key.clone(),
             detail: detail.clone(),
             count: 1 + keys.count(),
+            since: 0,
         })
     }
 }

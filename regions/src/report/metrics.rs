@@ -10,12 +10,15 @@ use crate::id::{RegionName, ResourceId, name_of};
 
 use super::actor_problems::ActorProblem;
 use super::history::MoveCause;
+use super::waiting::{WAITING_KINDS, WaitingTotal};
 
 const REQUEST: &str = "quorate_region_request_seconds";
 const SILENCE: &str = "quorate_region_silence_total";
 const EXPIRED: &str = "quorate_leases_expired_total";
 const MOVES: &str = "quorate_moves_total";
 const REFUSED: &str = "quorate_calls_refused_total";
+const WAITING: &str = "quorate_waiting_work";
+const WAITING_AGE: &str = "quorate_waiting_work_oldest_seconds";
 const EVICTED: &str = "quorate_actors_evicted_total";
 const INDEX_LAG: &str = "quorate_index_lag_seconds";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
@@ -48,6 +51,14 @@ fn describe() {
         INDEX_LAG,
         "Time from a confirmed save until the indexes have its rows."
     );
+    describe_gauge!(
+        WAITING,
+        "Pieces of work of this name and kind that wait on this node."
+    );
+    describe_gauge!(
+        WAITING_AGE,
+        "Time for which the oldest of those pieces has waited."
+    );
     describe_counter!(REFUSED, "Calls that this node has refused as overloaded.");
     describe_counter!(EVICTED, "Idle keyed actors that were ended to make room.");
     describe_counter!(EXPIRED, "Leases that this node did not renew in time.");
@@ -77,6 +88,7 @@ pub(crate) fn register<'a>(
             counter!(MOVES, "name" => name.clone(), "cause" => cause).increment(0);
         }
         counter!(REFUSED, "name" => name.clone()).increment(0);
+        waiting(&name, Default::default());
         counter!(EXPIRED, "name" => name).increment(0);
     }
 }
@@ -109,6 +121,14 @@ pub(crate) fn asked(region: &RegionName, answered_after: Option<Duration>) {
 /// Counts the calls to a name that admission has refused.
 pub(crate) fn refused(name: &str, calls: u64) {
     counter!(REFUSED, "name" => name.to_owned()).increment(calls);
+}
+
+/// Sets the number and the age of a name's work, for each of the [`WAITING_KINDS`].
+pub(crate) fn waiting(name: &str, totals: [WaitingTotal; WAITING_KINDS.len()]) {
+    for ((_, kind), total) in WAITING_KINDS.into_iter().zip(totals) {
+        gauge!(WAITING, "name" => name.to_owned(), "kind" => kind).set(total.count as f64);
+        gauge!(WAITING_AGE, "name" => name.to_owned(), "kind" => kind).set(total.age);
+    }
 }
 
 pub(crate) fn evicted() {

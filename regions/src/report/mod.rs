@@ -30,6 +30,7 @@ mod status;
 mod trust;
 mod unregistered;
 mod view;
+mod waiting;
 
 pub(crate) use access_rules::{absent_revocations, other_rules};
 pub(crate) use actor_problems::{ActorProblem, Finding, LATE_AFTER, ProblemTable};
@@ -59,3 +60,4 @@ pub(crate) use trust::Trust;
 pub(crate) use unregistered::{UnregisteredNames, unheld_names};
 pub use view::ClusterEvent;
 pub(crate) use view::ClusterView;
+pub(crate) use waiting::{WAITING_KINDS, WaitingTotal, WorkSource};

@@ -36,10 +36,16 @@ impl ProblemReport {
     pub(crate) fn update(&mut self, findings: Vec<(Subject, Finding)>) -> Vec<String> {
         let mut joined: BTreeMap<_, Finding> = BTreeMap::new();
         for (subject, finding) in findings {
-            let entry = joined.entry((finding.kind, subject));
-            entry
-                .and_modify(|first| first.count += finding.count)
-                .or_insert(finding);
+            let id = (finding.kind, subject);
+            // The sentence names the first key, or the one whose work is the oldest.
+            let joint = match joined.remove(&id) {
+                Some(first) => Finding {
+                    count: first.count + finding.count,
+                    ..std::cmp::min_by_key(first, finding, |it| it.since)
+                },
+                None => finding,
+            };
+            joined.insert(id, joint);
         }
         let before = std::mem::replace(&mut self.reported, joined.keys().cloned().collect());
         for (kind, subject) in before.difference(&self.reported) {
@@ -85,6 +91,9 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ),
         ActorProblem::Overloaded => format!(
             "{name} is overloaded here, and has refused calls with Busy within the last minute; check the processor, the store and the slowest handlers, or send less"
+        ),
+        ActorProblem::CallsExpire => format!(
+            "calls to {name} have expired in a mailbox here within the last minute, so their callers got Timeout; look for a slow or hanging handler with `quorate tree`, or give the calls more time"
         ),
         ActorProblem::TooManyActors => format!(
             "{actor} cannot start, because this node runs as many keyed actors as it may, and none can be evicted; raise node.actors_max, give the node more memory, or add nodes"
@@ -139,9 +148,25 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ActorProblem::ReminderUnreadable => format!(
             "{actor} cannot deliver a reminder, which is kept: {detail}; run the program that set it, or add `#[reminded(from = OldArguments)]`"
         ),
+        ActorProblem::WorkWaits => format!(
+            "{actor} has {detail} that has waited for more than a minute; `quorate state` shows it; {}",
+            remedy_for_waiting(&detail)
+        ),
         ActorProblem::LargeState => format!(
             "{actor} saved more than 80 % of 1 MiB, and saves beyond that are refused; save less"
         ),
+    }
+}
+
+fn remedy_for_waiting(work: &str) -> &'static str {
+    if work.starts_with(ANSWER) {
+        "check that the actor starts, and that its state leaves room for the answer"
+    } else if work.starts_with("an effect") {
+        "check how long the attempts of that kind take, and its `concurrency` and `timeout`"
+    } else if work.starts_with("a durable message") {
+        "check that its receiver keeps up"
+    } else {
+        "check the disks of the regions, or the database"
     }
 }
 
@@ -223,6 +248,7 @@ mod tests {
                     key,
                     detail,
                     count: 1,
+                    since: 0,
                 };
                 let shown = without_users_text(&sentence(&subject("global/a".into()), &finding));
                 assert!(
@@ -241,6 +267,7 @@ mod tests {
                 key: key.repeat(300),
                 detail: format!("\x1b[2J{}", "e".repeat(1_000)),
                 count: 1,
+                since: 0,
             };
             (Subject::Keys("global/carts".to_owned()), finding)
         };

@@ -1,10 +1,12 @@
 //! The actors of one shard that run on this node under one lease: at most one for each key.
 //!
 //! - `stopping`: stops one actor, or all of them for a planned move.
+//! - `moving`: lets that move wait for the attempts of effects.
 //! - `couriers`: delivers the outboxes of keys without an actor; `outbox` changes their records.
 //! - `restore`: gives a key the record of a backup.
 
 mod couriers;
+mod moving;
 mod outbox;
 mod restore;
 mod stopping;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::host::{
-    AdmissionQueue, Mutex, RestoreHold, RowStore, SlotKind, StateIndexes, StoreSlot,
+    AdmissionQueue, Mutex, RestoreHold, RowStore, SlotKind, StateIndexes, StoreSlot, WaitingWork,
 };
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
@@ -125,7 +125,9 @@ impl Shared {
         state: Option<StoredState>,
         ordered: Option<oneshot::Sender<()>>,
     ) -> Result<(), SaveError> {
-        self.records.note_reminders(&self.key, state.as_ref());
+        self.records
+            .lease_problems()
+            .note_reminders(&self.key, state.as_ref());
         let facts = self.loaded.lock().last.replace(state.as_ref());
         let record = record_of(state, self.loaded.lock().arguments.clone());
         let mut due = DueTimes::of(&record);
@@ -159,7 +161,9 @@ impl StateStore for KeyStore {
             let due = DueTimes::of(&record);
             own.due.change(|it| *it = Some(due));
             let state = record.state.map(stored);
-            own.records.note_reminders(&own.key, state.as_ref());
+            own.records
+                .lease_problems()
+                .note_reminders(&own.key, state.as_ref());
             let mut loaded = own.loaded.lock();
             loaded.last.replace(state.as_ref());
             (loaded.arguments, loaded.pin) = (record.arguments, Some(found.pin));
@@ -199,10 +203,18 @@ impl StateStore for KeyStore {
     }
 
     fn note_undelivered(&self, problem: Option<&str>) -> bool {
-        self.shared
-            .records
-            .note_undelivered(&self.shared.key, problem);
+        let Shared { records, key, .. } = &*self.shared;
+        records.lease_problems().note_undelivered(key, problem);
         true
+    }
+
+    fn note_waiting(&self, work: Vec<WaitingWork>) {
+        let Shared { records, key, .. } = &*self.shared;
+        records.lease_problems().note_waiting(key, work);
+    }
+
+    fn lifetime(&self) -> Option<Duration> {
+        self.shared.lifetime
     }
 
     fn indexes(&self) -> Option<&dyn StateIndexes> {

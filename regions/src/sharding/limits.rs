@@ -31,18 +31,6 @@ const MOVING_KEYS_MAX: usize = 128;
 /// The most actors that stay awake after a reminder although they were never called.
 const WOKEN_MAX: usize = 1_024;
 
-/// The most couriers without an actor that one name has on a node, in each of its two pools.
-const COURIERS_MAX: usize = 1_024;
-
-/// The slots for the couriers of one name. They are two pools, so that senders whose messages are
-/// stuck do not delay a sender that has just ended.
-pub(super) struct CourierSlots {
-    /// For the first seconds after the end of a sender.
-    pub(super) recent: Arc<Semaphore>,
-    /// For all other outboxes, which take turns.
-    pub(super) backlog: Arc<Semaphore>,
-}
-
 /// The limits that all shards of a node share.
 pub(crate) struct BackgroundLimits {
     agendas: Mutex<HashMap<(&'static str, Agenda), Arc<AgendaLimits>>>,
@@ -116,15 +104,6 @@ impl Default for BackgroundLimits {
             pace: (interval, Mutex::new(Instant::now())),
             moves: Semaphore::new(MOVING_KEYS_MAX),
             woken: Mutex::default(),
-        }
-    }
-}
-
-impl Default for CourierSlots {
-    fn default() -> Self {
-        Self {
-            recent: Arc::new(Semaphore::new(COURIERS_MAX)),
-            backlog: Arc::new(Semaphore::new(COURIERS_MAX)),
         }
     }
 }

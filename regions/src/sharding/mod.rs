@@ -19,6 +19,7 @@ mod admission;
 #[cfg_attr(not(feature = "admin"), allow(dead_code, unused_imports))]
 mod caller;
 mod children;
+mod courier_place;
 mod eviction;
 mod hosted_shard;
 mod index;

@@ -20,8 +20,9 @@ use crate::persistence::{
 use crate::records::{Record, ShardUsage, WallTime};
 use crate::rpc::OwnReplica;
 
+use super::courier_place::CourierSlots;
 use super::lease::ShardLease;
-use super::limits::{BackgroundLimits, CourierSlots};
+use super::limits::BackgroundLimits;
 use super::shard::ShardFactory;
 
 /// The pause between two looks at the marker of the first shard.

@@ -30,6 +30,7 @@ mod types;
 mod view;
 
 pub(crate) use self::effects::EffectRunners;
+pub use self::effects::MovingEffects;
 pub use self::effects::{
     AnswerMethod, Effect, EffectAttempt, EffectError, EffectFunction, EffectRun,
 };

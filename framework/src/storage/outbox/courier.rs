@@ -1,235 +1,99 @@
-//! [`Courier`]: drives an [`Outbox`], outside of its sender's turn.
+//! [`Courier`]: drives an outbox, outside of its sender's turn.
 
 use std::future::poll_fn;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, MutexGuard};
-use std::time::Duration;
+use std::sync::Arc;
 
-use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::first_attempts::AttemptStage;
 use super::lane::SendBatch;
-use super::queue::{CATCH_UP_TIME, Outbox};
-use super::receivers::{EffectJob, EffectOutcome, Receivers};
-use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage, saved_at};
-use crate::header::panics;
+use super::receivers::{CourierPauses, EffectJob, EffectOutcome, Receivers};
+use super::shared::SharedOutbox;
+use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage};
+use crate::header::{HeaderRef, WeakHeaderRef, panics};
 use crate::lease::Lease;
-use crate::mutations::ActorMutation;
 use crate::runtime::erased::erased;
-use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::storage::entries::{SpaceKind, Spaces};
 use crate::storage::pauses::random_share;
 use crate::storage::{
-    ActorEntries, BatchFailure, BatchFault, BatchResult, DurableAttempt, MarkQuery, Released,
-    RestoreHold, SaveError, StateStore, StoredState, millis_of,
+    BatchFailure, BatchFault, BatchResult, DurableAttempt, MarkQuery, Released, RestoreHold,
+    StateStore, millis_of,
 };
 
 /// The most batches of one sender that are under way, each for another receiver. Effects do not
 /// count, because they may wait long for their turn. The room of the outbox bounds them.
 const BATCHES_MAX: usize = 1_024;
 
-/// The outbox of an actor, with the means to wait for it.
-pub(crate) struct SharedOutbox {
-    outbox: Mutex<Outbox>,
-    origin: Instant,
-    /// Wakes the courier.
-    confirmed: Notify,
-    /// Wakes the task that updates the indexes.
-    index_confirmed: Notify,
-    /// Wakes the actor.
-    progress: Notify,
-    has_asked_for_write: AtomicBool,
-}
-
 /// The sender on whose behalf messages are delivered.
 #[derive(Clone)]
 pub(crate) struct Courier {
-    receivers: Arc<dyn Receivers>,
+    pub(super) receivers: Arc<dyn Receivers>,
     lease: Option<Lease>,
-    /// Whether the sender does not run (D9).
-    is_unattended: bool,
+    /// `None` if the sender does not run (D9).
+    sender: Option<WeakHeaderRef>,
+    /// The pause of the courier before this one, which is over.
+    pub(super) resumes: Option<CourierPause>,
 }
 
-impl Default for SharedOutbox {
-    fn default() -> Self {
-        Self {
-            outbox: Mutex::default(),
-            origin: Instant::now(),
-            confirmed: Notify::new(),
-            index_confirmed: Notify::new(),
-            progress: Notify::new(),
-            has_asked_for_write: AtomicBool::new(false),
-        }
-    }
+/// The rest of a courier that has ended to make room for others, for the one that goes on (D9).
+#[derive(Clone, Copy, Debug)]
+pub struct CourierPause {
+    pub(super) until: Instant,
+    pub(super) life: u128,
+    pub(super) has_failed: bool,
 }
 
-impl SharedOutbox {
-    /// Takes the messages of a loaded record. `now` is the time by the clock of the store.
-    pub(crate) fn load(
-        &self,
-        all: Vec<(UnsentMessage, bool)>,
-        now: u64,
-        courier: Option<&Courier>,
-    ) {
-        self.lock().is_unattended = courier.is_some_and(|it| it.is_unattended);
-        let mut interrupted = Vec::new();
-        for (unsent, is_confirmed) in all {
-            let age = Duration::from_millis(now.saturating_sub(saved_at(unsent.mark.number)));
-            let pause = |first: &UnsentMessage, longest: Duration| {
-                let mut at = self.origin + longest.mul_f64(random_share());
-                if let Some(courier) = courier.filter(|_| age >= CATCH_UP_TIME) {
-                    let was_interrupted;
-                    (at, was_interrupted) = courier.receivers.pauses().first_attempts.plan(
-                        (first, is_confirmed),
-                        courier.is_unattended,
-                        at,
-                    );
-                    interrupted.extend(was_interrupted.then(|| first.to.clone()));
-                }
-                at.saturating_duration_since(self.origin)
-            };
-            self.lock().load(unsent, is_confirmed, age, pause);
-        }
-        for to in &interrupted {
-            self.lock().note_interrupted(to);
-        }
-    }
-
-    /// See [`Outbox::add`].
-    pub(crate) fn add(
-        &self,
-        save: u64,
-        unsent: UnsentMessage,
-        drains: bool,
-    ) -> Result<(), SaveError> {
-        self.lock().add(save, unsent, drains)?;
-        if ActorMutation::SendsEarly.is_planted() {
-            self.confirm(save);
-        }
-        Ok(())
-    }
-
-    /// See [`Outbox::confirm`].
-    pub(crate) fn confirm(&self, save: u64) {
-        let mut outbox = self.lock();
-        if outbox.confirm(self.origin.elapsed(), save) {
-            self.confirmed.notify_one();
-        }
-        outbox.index.confirm(save);
-        if outbox.index.is_pending() {
-            self.index_confirmed.notify_one();
-        }
-    }
-
-    /// Notes that the indexes may not show the save with this number.
-    pub(crate) fn note_index_change(&self, save: u64) {
-        self.lock().index.note_change(save);
-    }
-
-    /// Has the indexes updated after each confirmed change, until the future is dropped.
-    pub(crate) async fn update_indexes(&self, store: &dyn StateStore) {
-        loop {
-            let next = self.lock().index.next_update();
-            let Some(save) = next else {
-                self.index_confirmed.notified().await;
-                continue;
-            };
-            if let Some(indexes) = store.indexes() {
-                indexes.update().await;
-            }
-            self.lock().index.note_update(self.origin.elapsed(), save);
-            self.progress.notify_waiters();
-        }
-    }
-
-    /// Completes when the courier's progress needs a write of its own.
-    pub(crate) async fn needs_write(&self) {
-        loop {
-            let progress = self.progress.notified();
-            let write_at = self.lock().write_at();
-            match write_at {
-                Some(at) if at <= self.origin.elapsed() => break,
-                Some(at) => sleep_until(self.origin + at).await,
-                None => progress.await,
-            }
-        }
-        self.has_asked_for_write.store(true, Ordering::Relaxed);
-    }
-
-    /// Waits for the batches of the next moment. Returns whether there is progress to save.
-    pub(crate) async fn catch_up(&self) -> bool {
-        let end = self.origin.elapsed() + CATCH_UP_TIME;
-        loop {
-            let progress = self.progress.notified();
-            let has_batch = self.lock().has_batch_before(end);
-            if !has_batch || timeout_at(self.origin + end, progress).await.is_err() {
-                return self.lock().write_at().is_some();
-            }
-        }
-    }
-
-    /// Returns true once after [`needs_write`](Self::needs_write) has completed.
-    pub(crate) fn take_write_request(&self) -> bool {
-        self.has_asked_for_write.swap(false, Ordering::Relaxed)
-    }
-
-    /// An attempt that an earlier courier has begun may have had more effects than this batch.
-    fn result_of(
-        &self,
-        batch: &SendBatch,
-        outcome: EffectOutcome,
-    ) -> (BatchResult, Option<StoredState>) {
-        match outcome {
-            Ok((last, answer)) => (
-                (self.lock().count_up_to(&batch.to, last), None),
-                Some(answer),
-            ),
-            Err(failure) => ((0, Some(failure)), None),
-        }
-    }
-
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Outbox> {
-        self.outbox.lock()
-    }
+/// The present work of a courier, by which its host decides whether it may stay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CourierActivity {
+    /// It has nothing to do for a while.
+    Paused,
+    /// It waits for a receiver or a worker, and its successor would lose nothing.
+    Waiting,
+    /// An attempt of an effect runs, or a result is not saved. Its successor may repeat that work.
+    Attempting,
 }
 
-impl ActorEntries {
-    /// Returns the messages in the outbox of a record, and whether each is confirmed.
-    pub(crate) async fn read_outbox(
-        &self,
-        spaces: &Spaces,
-    ) -> Result<Vec<(UnsentMessage, bool)>, SaveError> {
-        for space in &spaces.0 {
-            if let SpaceKind::Outbox { life, .. } = space.kind {
-                let entries = self.all_below(space.id, &[0xff; 10]).await?;
-                let damaged = || SaveError::Failed("its unsent messages are damaged".to_owned());
-                return UnsentMessage::decode_all(life, &entries).ok_or_else(damaged);
-            }
-        }
-        Ok(Vec::new())
+impl CourierPause {
+    pub(crate) async fn ended(self, pauses: &CourierPauses) {
+        let requested = pauses.retries.requested(self.life);
+        drop(timeout_at(self.until, requested).await);
     }
 }
 
 impl Courier {
     /// Creates the courier of an actor that runs.
-    pub(crate) fn attended(receivers: Arc<dyn Receivers>, lease: Option<Lease>) -> Self {
+    pub(crate) fn attended(receivers: Arc<dyn Receivers>, sender: &HeaderRef) -> Self {
         Self {
             receivers,
-            lease,
-            is_unattended: false,
+            lease: sender.lease().cloned(),
+            sender: Some(sender.downgrade()),
+            resumes: None,
         }
     }
 
     /// Creates the courier of an actor that does not run.
-    pub(crate) fn unattended(receivers: Arc<dyn Receivers>, lease: Lease) -> Self {
+    pub(crate) fn unattended(
+        receivers: Arc<dyn Receivers>,
+        lease: Lease,
+        resumes: Option<CourierPause>,
+    ) -> Self {
         Self {
             receivers,
             lease: Some(lease),
-            is_unattended: true,
+            sender: None,
+            resumes,
         }
+    }
+
+    /// Returns whether an attempt runs for the outbox with this life.
+    pub(crate) fn has_attempt(&self, life: u128) -> bool {
+        self.receivers.has_attempt(life)
+    }
+
+    pub(super) fn is_unattended(&self) -> bool {
+        self.sender.is_none()
     }
 
     /// Sends messages until the future is dropped.
@@ -247,7 +111,7 @@ impl Courier {
         if let problem @ Some(_) = shared.lock().problem() {
             report(problem);
         }
-        let begun = if self.is_unattended {
+        let begun = if self.is_unattended() {
             AttemptStage::Unattended
         } else {
             AttemptStage::Attended
@@ -286,7 +150,7 @@ impl Courier {
                 (self.receivers.pauses().first_attempts).note(batch, AttemptStage::Made);
                 let mut outbox = shared.lock();
                 outbox.handle_result(origin.elapsed(), batch, result, random_share());
-                shared.progress.notify_waiters();
+                shared.note_progress();
                 if outbox.problem().is_some() || !outbox.has_suspects() {
                     report(outbox.problem());
                 }
@@ -317,6 +181,7 @@ impl Courier {
         let job = EffectJob {
             batch: Arc::clone(&batch),
             lease: self.lease,
+            sender: self.sender,
             now,
         };
         let outcome = until_held(hold, async { self.receivers.run_effects(job).await }).await;

@@ -14,6 +14,8 @@ use std::time::Duration;
 pub(super) struct IndexChange {
     /// The last save that has changed a row, until the indexes show it.
     changed: Option<u64>,
+    /// The time since which the indexes have had a change to show, and have shown none.
+    since: Duration,
     confirmed: u64,
     /// The last save that the indexes show.
     shown: Option<u64>,
@@ -26,10 +28,14 @@ impl IndexChange {
         self.changed.is_some()
     }
 
-    pub(super) fn note_change(&mut self, save: u64) {
+    pub(super) fn pending_since(&self) -> Option<Duration> {
+        self.is_pending().then_some(self.since)
+    }
+
+    pub(super) fn note_change(&mut self, now: Duration, save: u64) {
         // Earlier saves need an update only if one of them has changed a row too.
         if self.changed.replace(save).is_none() {
-            self.shown = save.checked_sub(1);
+            (self.shown, self.since) = (save.checked_sub(1), now);
         }
     }
 
@@ -43,7 +49,7 @@ impl IndexChange {
     }
 
     pub(super) fn note_update(&mut self, now: Duration, save: u64) {
-        self.shown = Some(save);
+        (self.shown, self.since) = (Some(save), now);
         if self.changed.take_if(|it| *it <= save).is_some() {
             self.ended_at = Some(now);
         }

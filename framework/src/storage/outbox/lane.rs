@@ -53,7 +53,7 @@ pub(super) struct Lane {
 
 /// Messages for one receiver that are sent together, or one release.
 pub(crate) struct SendBatch {
-    pub(super) to: RefName,
+    pub(crate) to: RefName,
     pub(crate) messages: Vec<Arc<UnsentMessage>>,
     pub(super) is_release: bool,
     /// Whether the batch before has failed, so that its effect runs without those of other lanes.
@@ -69,6 +69,8 @@ pub(crate) type BatchResult = (usize, Option<BatchFailure>);
 pub(crate) struct BatchFailure {
     pub(crate) why: String,
     pub(crate) fault: BatchFault,
+    /// The number of the last effect that the attempt has had, if that is known.
+    pub(crate) attempted_up_to: Option<u64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -88,6 +90,7 @@ impl BatchFault {
         BatchFailure {
             why: why.into(),
             fault: self,
+            attempted_up_to: None,
         }
     }
 }
@@ -112,7 +115,7 @@ impl Lane {
             to,
             messages: messages.cloned().collect(),
             is_release,
-            is_retry: self.batch == Some(1),
+            is_retry: self.has_failed(),
             doubted_up_to: self.doubted_up_to,
             began: now,
         }
@@ -124,8 +127,9 @@ impl Lane {
         now: Duration,
         batch: &SendBatch,
         confirmed: usize,
-        fault: Option<BatchFault>,
+        failure: Option<&BatchFailure>,
     ) -> Duration {
+        let fault = failure.map(|it| it.fault);
         if confirmed > 0 {
             self.note_progress(now);
         }
@@ -135,9 +139,10 @@ impl Lane {
             _ => PAUSE_MIN,
         };
         if let Some(last) = batch.messages.last()
-            && fault.is_some_and(|it| it != BatchFault::WithoutEffect)
+            && let Some(failure) = failure.filter(|it| it.fault != BatchFault::WithoutEffect)
         {
-            self.doubted_up_to = self.doubted_up_to.max(last.mark.number);
+            let attempted = failure.attempted_up_to.unwrap_or(last.mark.number);
+            self.doubted_up_to = self.doubted_up_to.max(attempted);
         }
         // No actor waits behind a batch of effects, so a slow one need not shrink.
         let is_quick = batch.has_effects() || now.saturating_sub(batch.began) <= BATCH_TIME;
@@ -158,6 +163,16 @@ impl Lane {
             0
         };
         (stalled / 2).max(pause_min).min(pause_max)
+    }
+
+    /// Returns whether the last batch has failed, or was too slow.
+    pub(super) fn has_failed(&self) -> bool {
+        self.batch == Some(1)
+    }
+
+    /// Notes that the last batch of an earlier courier has failed.
+    pub(super) fn note_earlier_failure(&mut self) {
+        self.batch = Some(1);
     }
 
     /// Returns the time without progress.

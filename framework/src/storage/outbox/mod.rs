@@ -9,6 +9,8 @@
 //! gave_up          the answer of an effect that has ended without success
 //! index_change     keeps the outbox open until the indexes show the state             (pure)
 //! room             decides whether an outbox takes a further message                  (pure)
+//! waiting          the number and the age of the work, for the operator               (pure)
+//! shared           the outbox under its lock, with the means to wait for it
 //! courier          the task that sends them
 //! attempt          a message on its way
 //! receivers        the ways of a courier to a receiver, and to the holder of one that may not run
@@ -17,7 +19,7 @@
 //! ```
 //! The rules D1 to D10 are in `docs/internals/durable-sends.md`. The receiver decides in
 //! [`receipts`](super::receipts), and `actor/durable/once/` carries the attempts. The rules F1 to
-//! F8 are in `docs/internals/effects.md`, and `actor/durable/effects/` runs the functions.
+//! F11 are in `docs/internals/effects.md`, and `actor/durable/effects/` runs the functions.
 
 mod answers;
 mod attempt;
@@ -30,11 +32,13 @@ mod queue;
 mod receivers;
 mod retries;
 mod room;
+mod shared;
 mod unsent;
+mod waiting;
 
 pub use self::attempt::DurableAttempt;
 pub(crate) use self::courier::Courier;
-pub(super) use self::courier::SharedOutbox;
+pub use self::courier::{CourierActivity, CourierPause};
 pub(crate) use self::first_attempts::FirstAttempts;
 pub use self::gave_up::GaveUp;
 pub(crate) use self::lane::{BatchFailure, BatchFault, BatchResult, SendBatch};
@@ -43,6 +47,8 @@ pub(crate) use self::receivers::{
 };
 pub use self::receivers::{MarkHolder, MarkQuery, Released};
 pub(crate) use self::retries::Retries;
+pub(super) use self::shared::SharedOutbox;
 pub use self::unsent::EFFECT_RECEIVER;
 pub(super) use self::unsent::{ATTEMPT_LASTS, RELEASED_MARK_LASTS, next_number};
 pub(crate) use self::unsent::{Mark, SavedEffect, UnsentMessage, saved_at};
+pub use self::waiting::{WaitingKind, WaitingWork};

@@ -21,6 +21,7 @@ use super::index_change::IndexChange;
 use super::lane::{BatchFailure, BatchResult, Lane, PAUSE_MAX, SendBatch};
 use super::room::OutboxRoom;
 use super::unsent::UnsentMessage;
+use super::waiting::WaitingWork;
 use crate::header::ref_name::RefName;
 use crate::mutations::ActorMutation;
 use crate::storage::{SaveError, StoredState};
@@ -186,7 +187,7 @@ impl Outbox {
         if confirmed > 0 {
             self.problems.remove(to);
         }
-        let pause = lane.note_result(now, batch, confirmed, failure.as_ref().map(|it| it.fault));
+        let pause = lane.note_result(now, batch, confirmed, failure.as_ref());
         let is_problem = !batch.is_release && lane.stalled(now) >= PROBLEM_AFTER;
         if !batch.is_release {
             (0..confirmed).for_each(|_| self.note_delivered(now, to, answer.as_ref()));
@@ -211,23 +212,22 @@ impl Outbox {
         self.lanes.get(to).map_or(0, count)
     }
 
-    /// Drops the waiting messages with these numbers, and returns their count. No courier may run.
-    /// `answer` returns the answer of a dropped effect.
-    pub(crate) fn drop_all(
+    /// Ends the waiting messages that are `chosen`, and returns their count. No courier may run.
+    /// `answer` returns the answer of an effect.
+    pub(crate) fn end_all(
         &mut self,
-        numbers: &BTreeSet<u64>,
-        answer: fn(&UnsentMessage) -> Option<StoredState>,
+        chosen: &dyn Fn(&UnsentMessage) -> bool,
+        answer: &dyn Fn(&UnsentMessage) -> Option<StoredState>,
     ) -> usize {
         let mut count = 0;
         for to in self.lanes.keys().cloned().collect::<Vec<_>>() {
-            let is_dropped = |it: &Arc<UnsentMessage>| numbers.contains(&it.mark.number);
             // The first ones count as delivered, because they may have left a mark to release.
-            while let Some(first) = self.lanes[&to].waiting.front().filter(|it| is_dropped(it)) {
+            while let Some(first) = self.lanes[&to].waiting.front().filter(|it| chosen(it)) {
                 self.note_delivered(Duration::ZERO, &to, answer(first).as_ref());
                 count += 1;
             }
             let waiting = &mut self.lanes.entry(to).or_default().waiting;
-            let (later, kept): (VecDeque<_>, _) = waiting.drain(..).partition(is_dropped);
+            let (later, kept): (VecDeque<_>, _) = waiting.drain(..).partition(|it| chosen(it));
             *waiting = kept;
             count += later.len();
             for unsent in later {
@@ -235,6 +235,33 @@ impl Outbox {
             }
         }
         count
+    }
+
+    /// Returns the time of the next batch, if the courier has nothing to do until then.
+    pub(super) fn idle_until(&self) -> Option<Duration> {
+        let is_idle = self.batches_under_way == 0 && !self.index.is_pending();
+        self.next_deadline()
+            .filter(|_| is_idle && self.write_at().is_none())
+    }
+
+    /// Returns whether the last batch of some lane has failed.
+    pub(super) fn has_failed(&self) -> bool {
+        self.lanes.values().any(Lane::has_failed)
+    }
+
+    /// Goes on after an earlier courier, which has waited for the pauses already.
+    pub(super) fn resume(&mut self, has_failed: bool) {
+        if has_failed {
+            self.lanes.values_mut().for_each(Lane::note_earlier_failure);
+        }
+        self.retry();
+    }
+
+    /// Returns the work that waits (F11). `now` is the same moment by both clocks.
+    pub(super) fn waiting(&self, now: (Duration, u64)) -> Vec<WaitingWork> {
+        let lanes = self.lanes.values().map(|it| &it.waiting);
+        let index = self.index.pending_since();
+        WaitingWork::of(lanes, self.answers.oldest(), index, now)
     }
 
     /// Ends the pauses of all lanes.
@@ -245,8 +272,18 @@ impl Outbox {
 
     /// Returns the life of the messages, if a lane waits for its next batch.
     pub(super) fn paused_life(&self) -> Option<u128> {
-        let lane = self.lanes.get(&self.due.first()?.1)?;
-        Some(lane.waiting.front().or(lane.last.as_ref())?.mark.life)
+        self.due.first().and_then(|_| self.life())
+    }
+
+    /// Returns the life of the messages, if there are any.
+    pub(super) fn life(&self) -> Option<u128> {
+        let mut lanes = self.lanes.values();
+        Some(
+            lanes
+                .find_map(|it| it.waiting.front().or(it.last.as_ref()))?
+                .mark
+                .life,
+        )
     }
 
     /// Notes that the last courier has ended during a batch of a lane that was just loaded. A
@@ -342,7 +379,7 @@ impl Outbox {
     /// Removes a message that needs no release, unless it has an answer to save first.
     fn end(&mut self, now: Duration, answer: Option<&StoredState>, unsent: Arc<UnsentMessage>) {
         match answer.filter(|_| unsent.answer_method().is_some()) {
-            Some(answer) => self.answers.push(unsent, answer.clone()),
+            Some(answer) => self.answers.push(now, unsent, answer.clone()),
             None => self.remove(now, &unsent),
         }
     }

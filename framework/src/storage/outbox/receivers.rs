@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::{FirstAttempts, Retries, SendBatch};
+use crate::header::WeakHeaderRef;
 use crate::header::ref_name::RefName;
 use crate::lease::Lease;
 use crate::runtime::erased::BoxFuture;
@@ -19,12 +20,17 @@ pub(crate) trait Receivers: Send + Sync {
 
     /// Makes an attempt of the first effects in a batch, or waits for one that has begun (F5).
     fn run_effects(&self, job: EffectJob) -> BoxFuture<'static, EffectOutcome>;
+
+    /// Returns whether an attempt runs for the outbox with this life.
+    fn has_attempt(&self, life: u128) -> bool;
 }
 
 /// The oldest effects of one lane.
 pub(crate) struct EffectJob {
     pub(crate) batch: Arc<SendBatch>,
     pub(crate) lease: Option<Lease>,
+    /// `None` if the actor does not run.
+    pub(crate) sender: Option<WeakHeaderRef>,
     /// The time by the clock of the store, in milliseconds since 1970.
     pub(crate) now: u64,
 }

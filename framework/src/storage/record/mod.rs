@@ -34,7 +34,7 @@ pub(crate) use self::key_receipts::{
     IDEMPOTENCY_KEY_BYTES_MAX, KeyReceipt, KeyReceipts, RECEIPT_LIFETIME, RECEIPTS_MAX,
 };
 pub(crate) use self::packed::{
-    Contents, Reminder, SavedMessage, TAG_BYTES, VERSION_WITH_SPACES, append_tail,
+    Contents, Extras, Reminder, SavedMessage, TAG_BYTES, VERSION_WITH_SPACES, append_tail,
 };
 pub(crate) use self::repetition::{AttemptAnswer, ReceivedCall, digest};
 pub(crate) use self::risk::Risk;

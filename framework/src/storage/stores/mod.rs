@@ -29,6 +29,7 @@ use super::clock::{MachineClock, WallClock};
 use super::restore_hold::RestoreHold;
 use super::stored::StoredState;
 use crate::runtime::erased::BoxFuture;
+use crate::storage::WaitingWork;
 
 /// A step of a [`StateStore`].
 pub type Storing<T> = Pin<Box<dyn Future<Output = Result<T, SaveError>> + Send>>;
@@ -108,6 +109,10 @@ pub trait StateStore: Send + Sync + 'static {
     fn note_undelivered(&self, _problem: Option<&str>) -> bool {
         false
     }
+
+    /// Notes all work that waits in the outbox. The note ends with a record that has no outbox.
+    #[doc(hidden)]
+    fn note_waiting(&self, _work: Vec<WaitingWork>) {}
 
     /// Returns the time without a save after which the store's owner deletes the state.
     #[doc(hidden)]

@@ -129,7 +129,7 @@ impl NodeBackups {
                 BackupItem::Actor(it)
                     if name.kind.can_have(&it) && name.kind.shard_of(&it.key) == part.shard =>
                 {
-                    IncomingActor::new(part.clone(), epoch, it).map(|it| actors.push(it))
+                    IncomingActor::new(part.clone(), epoch, it, rules).map(|it| actors.push(it))
                 }
                 BackupItem::Actor(_) => None,
                 BackupItem::Entry(entry) => actors.last_mut().and_then(|it| it.add(entry)),
@@ -175,7 +175,7 @@ async fn save_records(
             NewSpaces::None => {}
         }
         if let Some(whole) = with_entries {
-            record = record_of(whole.finish(rules.keeps_outbox), record.arguments);
+            record = record_of(whole.finish(), record.arguments);
         }
         records.push((key, record));
     }
@@ -190,10 +190,10 @@ async fn save_records(
 }
 
 impl IncomingActor {
-    fn new(part: Part, epoch: u64, actor: SavedActor) -> Option<Self> {
+    fn new(part: Part, epoch: u64, actor: SavedActor, rules: RestoreRules) -> Option<Self> {
         let state = actor.state.map(stored);
         let with_entries = match state.clone().filter(StoredState::has_entries) {
-            Some(it) => Some(RestoredRecord::new(it, || {
+            Some(it) => Some(RestoredRecord::new(it, rules.keeps_outbox, || {
                 restored_space([random::u64(), random::u64()])
             })?),
             None => None,

@@ -90,7 +90,7 @@ impl HostedSingleton {
         Ok(())
     }
 
-    fn has_own_store(&self) -> bool {
+    pub(super) fn has_own_store(&self) -> bool {
         self.spec.as_ref().is_some_and(|it| it.has_store())
     }
 }

@@ -2,39 +2,24 @@
 //!
 //! A courier has the turn of its key, so no other code writes the record. It drops its work as soon
 //! as another task asks for that turn, and loads the record again when it has the turn back.
-//!
-//! ```text
-//!   the sender ends --> recent slot --> backlog slot --> the outbox is empty, or an actor runs
-//!                           |              |    ^
-//!                     no slot is free, or others wait
-//!                           v              v    |  a search, in the order of the agenda
-//!                          the key is only in the agenda
-//! ```
-//! So the keys that wait for a slot take no memory.
+//! Its [place](crate::sharding::courier_place) bounds the outboxes that a node has in memory.
 
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::SaveError;
-use quorate::host::deliver_unsent;
-use tokio::sync::OwnedSemaphorePermit;
+use quorate::host::{CourierActivity, deliver_unsent, pause_ended};
 use tokio::time::sleep;
 
 use crate::backoff::Backoff;
 use crate::records::Agenda;
 use crate::report::ActorProblem;
 use crate::sharding::admission::Caller;
+use crate::sharding::courier_place::CourierPlace;
 use crate::sharding::key_store::DueTimes;
 
 use super::ShardActors;
-
-/// The time for which a courier keeps a recent slot.
-const RECENT_SLICE: Duration = Duration::from_secs(10);
-
-/// The time for which a courier keeps a backlog slot while others wait. It covers the longest
-/// pause before an attempt (D5), and that attempt.
-const BACKLOG_SLICE: Duration = Duration::from_secs(100);
 
 /// The pause after the store has failed. It doubles up to the maximum.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
@@ -48,9 +33,9 @@ const PAGE_KEYS: u16 = 64;
 impl ShardActors {
     /// Has the outbox of a key delivered whose actor has just ended.
     pub(super) fn deliver_outbox(self: &Arc<Self>, key: &str) {
-        match Arc::clone(&self.name.couriers.recent).try_acquire_owned() {
-            Ok(slot) => self.spawn_courier(key.to_owned(), slot, RECENT_SLICE),
-            Err(_) => self.find_outboxes(),
+        match self.name.couriers.try_enter() {
+            Some(place) => self.spawn_courier(key.to_owned(), place),
+            None => self.find_outboxes(),
         }
     }
 
@@ -98,12 +83,8 @@ impl ShardActors {
                 }
                 let due = self.due_times(&key).await;
                 is_complete &= due.is_ok();
-                if due.is_ok_and(|it| it.has_outbox)
-                    && let Ok(slot) = Arc::clone(&self.name.couriers.backlog)
-                        .acquire_owned()
-                        .await
-                {
-                    self.spawn_courier(key, slot, BACKLOG_SLICE);
+                if due.is_ok_and(|it| it.has_outbox) {
+                    self.spawn_courier(key, self.name.couriers.enter().await);
                 }
             }
             if after.is_none() {
@@ -112,35 +93,17 @@ impl ShardActors {
         }
     }
 
-    fn spawn_courier(self: &Arc<Self>, key: String, slot: OwnedSemaphorePermit, slice: Duration) {
+    fn spawn_courier(self: &Arc<Self>, key: String, place: CourierPlace) {
         if self.name.is_paused || !self.known.lock().couriers.insert(key.clone()) {
             return;
         }
         let actors = Arc::clone(self);
-        self.data.records.spawn(async move {
-            tokio::select! {
-                biased;
-                () = actors.run_courier(&key) => {}
-                () = actors.keep_slot(slot, slice) => {
-                    actors.known.lock().couriers.remove(&key);
-                    actors.find_outboxes();
-                }
-            }
-        });
+        (self.data.records).spawn(async move { actors.run_courier(&key, place).await });
     }
 
-    /// Completes at the end of a slice after which no backlog slot is free.
-    async fn keep_slot(&self, first: OwnedSemaphorePermit, slice: Duration) {
-        sleep(slice).await;
-        drop(first);
-        // A released slot goes to the search that has waited longest.
-        while let Ok(_slot) = self.name.couriers.backlog.try_acquire() {
-            sleep(BACKLOG_SLICE).await;
-        }
-    }
-
-    /// Runs until the outbox is empty or has an actor, and then removes the courier.
-    async fn run_courier(&self, key: &str) {
+    /// Runs until the outbox is empty or has an actor, or the courier has no place any more. Then
+    /// removes the courier.
+    async fn run_courier(&self, key: &str, mut place: CourierPlace) {
         let mut backoff = BACKOFF;
         loop {
             let turn = self.turns.lock(key).await;
@@ -155,38 +118,65 @@ impl ShardActors {
             let delivered = tokio::select! {
                 biased;
                 () = turn.contended() => continue,
-                delivered = self.deliver_all(key) => delivered,
+                delivered = self.deliver_all(key, &mut place) => delivered,
             };
             match delivered {
                 // An effect has an answer, and others go on until the actor starts for it.
-                Ok(due) if due.has_outbox => {
+                Ok(Some(due)) if due.has_outbox => {
                     self.note_asleep(due);
                     continue;
                 }
-                Ok(due) => {
+                Ok(Some(due)) => {
                     self.known.lock().couriers.remove(key);
                     return self.note_asleep(due);
                 }
-                Err(_) => {}
+                Err(_) if !place.yields(CourierActivity::Paused) || place.is_parked() => {}
+                Ok(None) | Err(_) => {
+                    self.known.lock().couriers.remove(key);
+                    return self.find_outboxes();
+                }
             }
             drop(turn);
             sleep(backoff.next_pause()).await;
         }
     }
 
-    /// Runs [`deliver_unsent`] for a key, and returns its new times. The caller has the turn.
-    async fn deliver_all(&self, key: &str) -> Result<DueTimes, SaveError> {
-        // The senders that a move has stopped are left to the next holder, unless it is given up.
-        while !self.admission().is_open_for(Caller::Other) {
-            sleep(PAUSE).await;
-        }
-        let loaded = self.data.records.load(key).await?;
-        let record = loaded.record.unwrap_or_default();
-        let (store, (lease, _)) = (self.outbox_store(key, &record), self.lease.of_key(key));
+    /// Runs [`deliver_unsent`] for a key, and returns its new times; `None` if the courier has lost
+    /// its place. The caller has the turn.
+    async fn deliver_all(
+        &self,
+        key: &str,
+        place: &mut CourierPlace,
+    ) -> Result<Option<DueTimes>, SaveError> {
+        self.until_slot(place, true).await;
+        let (store, due) = {
+            let record = self
+                .data
+                .records
+                .load(key)
+                .await?
+                .record
+                .unwrap_or_default();
+            (self.outbox_store(key, &record), DueTimes::of(&record))
+        };
+        let delivering = async {
+            let mut pause = None;
+            loop {
+                let sender = (self.system.clone(), self.lease.of_key(key).0);
+                let yields = &mut |activity| place.yields(activity);
+                // Boxed, so that a parked courier is small.
+                pause = Box::pin(deliver_unsent(sender, Arc::clone(&store), pause, yields)).await?;
+                match pause {
+                    Some(pause) if place.is_parked() => pause_ended(&self.system, pause).await,
+                    _ => return Ok::<_, SaveError>(pause.is_none()),
+                }
+                self.until_slot(place, false).await;
+            }
+        };
         let delivered = tokio::select! {
             biased;
-            delivered = deliver_unsent(self.system.clone(), lease, store) => delivered,
-            never = self.wake_for_reminder(DueTimes::of(&record)) => match never {},
+            delivered = delivering => delivered,
+            never = self.wake_for_reminder(due) => match never {},
         };
         if let Err(error) = &delivered
             && *error != SaveError::InDoubt
@@ -198,8 +188,26 @@ impl ShardActors {
                 .problems
                 .note_failure(ActorProblem::Undelivered, key, why);
         }
-        delivered?;
-        self.due_times(key).await
+        if delivered? {
+            self.due_times(key).await.map(Some)
+        } else {
+            Ok(None)
+        }
+    }
+
+    /// Waits until a courier has a slot, and its shard is not about to move. The senders that a
+    /// move has stopped are left to the next holder, unless it is given up.
+    async fn until_slot(&self, place: &mut CourierPlace, has_news: bool) {
+        loop {
+            while !self.admission().is_open_for(Caller::Other) {
+                place.park();
+                sleep(PAUSE).await;
+            }
+            if !place.is_parked() {
+                return;
+            }
+            place.until_slot(has_news).await;
+        }
     }
 
     /// Has the key listed again when its reminder is due. The agenda knows only the outbox's time.

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{RestoreHold, RowStore, StateIndexes, drop_unsent};
+use quorate::host::{RestoreHold, RowStore, StateIndexes, WaitingWork, drop_unsent};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 
 use crate::lease::{STATE_BYTES_MAX, State};
@@ -137,11 +137,14 @@ impl StateStore for OutboxStore {
         let (data, key) = (Arc::clone(&self.data), self.key.clone());
         Box::pin(async move {
             let record = data.records.load(&key).await?.record;
-            Ok(record.and_then(|it| it.state).map(stored))
+            let state = record.and_then(|it| it.state).map(stored);
+            data.store.problems.note_unattended(&key, state.as_ref());
+            Ok(state)
         })
     }
 
     fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        (self.data.store.problems).note_unattended(&self.key, state.as_ref());
         let mut record = record_of(state, self.arguments.clone());
         if !self.has_due_reminders {
             record = without_child(record);
@@ -171,7 +174,11 @@ impl StateStore for OutboxStore {
     }
 
     fn note_undelivered(&self, problem: Option<&str>) -> bool {
-        self.data.records.note_undelivered(&self.key, problem);
+        (self.data.store.problems).note_undelivered(&self.key, problem);
         true
+    }
+
+    fn note_waiting(&self, work: Vec<WaitingWork>) {
+        self.data.store.problems.note_waiting(&self.key, work);
     }
 }

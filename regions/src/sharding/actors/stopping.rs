@@ -68,6 +68,7 @@ pub(super) struct StopState {
     has_limit: AtomicBool,
     is_requested: AtomicBool,
     is_blocking: AtomicBool,
+    pub(super) shutdown: Shutdown,
 }
 
 impl StopState {
@@ -76,6 +77,7 @@ impl StopState {
             has_limit: AtomicBool::new(shutdown != Shutdown::Infinity),
             is_requested: AtomicBool::new(false),
             is_blocking: AtomicBool::new(false),
+            shutdown,
         })
     }
 
@@ -199,7 +201,7 @@ impl ShardActors {
     ///
     /// An actor blocks. A shard that `may_stay` then serves its other keys again. Any other shard
     /// waits for the actors without a time limit, and is closed.
-    pub(in crate::sharding) async fn wind_down(&self, may_stay: bool) -> Result<(), Obstacle> {
+    pub(super) async fn stop_all(&self, may_stay: bool) -> Result<(), Obstacle> {
         let must_stay = || may_stay && !self.admission().blocking_keys().is_empty();
         let was_blocked = must_stay();
         for round in 0..ROUNDS.len() {

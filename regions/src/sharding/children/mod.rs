@@ -443,7 +443,7 @@ impl HeldShard for ShardChildren {
     }
 
     fn wind_down(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>> {
-        Box::pin(async move { self.actors.wind_down(may_stay).await })
+        Box::pin(async move { self.actors.wind_down(may_stay, &|_| None).await })
     }
 
     fn shut_down(self: Arc<Self>) -> Task<()> {

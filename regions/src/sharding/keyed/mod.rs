@@ -408,7 +408,10 @@ impl HeldShard for KeyedShard {
     }
 
     fn wind_down(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>> {
-        Box::pin(async move { self.actors.wind_down(may_stay).await })
+        Box::pin(async move {
+            let shutdown_of = |key: &str| Some(self.checked_spec(key).ok()?.policy().shutdown);
+            self.actors.wind_down(may_stay, &shutdown_of).await
+        })
     }
 
     fn shut_down(self: Arc<Self>) -> Task<()> {

@@ -7,11 +7,18 @@
 //! ```
 //! A job is known by its first effect. A courier that asks for a known job gets that job's result,
 //! so the start or the end of an actor neither cuts an attempt short nor repeats it.
+//!
+//! Outboxes take turns at the workers, and retries get only a share of those (F9).
 
 use std::collections::{BTreeMap, VecDeque};
 
-/// The most jobs of one kind that wait for their turn.
+use super::turns::Turns;
+
+/// The most jobs of one kind that wait for their turn. Beyond that, each outbox may still have one
+/// job, up to twice that number.
 const WAITING_MAX: usize = 65_536;
+/// One in so many workers is kept for first attempts, and at least one if there are two.
+const WORKERS_A_RESERVED_ONE: usize = 4;
 /// The most results that are kept for later couriers, and their most bytes.
 const ENDED_MAX: usize = 4_096;
 const ENDED_BYTES_MAX: usize = 16 << 20;
@@ -25,10 +32,15 @@ pub(super) type JobId = (u128, u64, u64);
 /// The jobs of one kind. A `Job` has the work, and a `Slot` takes its result.
 pub(super) struct Jobs<Job, Slot> {
     known: BTreeMap<JobId, Slot>,
-    waiting: VecDeque<(JobFacts, Job)>,
+    first_attempts: Turns<(JobFacts, Job)>,
+    retries: Turns<(JobFacts, Job)>,
+    /// The highest place in both queues.
+    last_place: u64,
     ended: VecDeque<(JobId, usize)>,
     ended_bytes: usize,
     workers: usize,
+    workers_max: usize,
+    running_retries: usize,
 }
 
 #[derive(Clone, Copy)]
@@ -36,61 +48,83 @@ pub(super) struct JobFacts {
     pub(super) id: JobId,
     pub(super) effects: usize,
     pub(super) bytes: usize,
-    /// Whether the job must not share its attempt, because it may be the cause of a failure.
-    pub(super) runs_alone: bool,
+    /// Whether the last attempt has failed. The job may be the cause, so it runs alone.
+    pub(super) is_retry: bool,
 }
 
 impl<Job, Slot> Jobs<Job, Slot> {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(workers_max: usize) -> Self {
         Self {
             known: BTreeMap::new(),
-            waiting: VecDeque::new(),
+            first_attempts: Turns::new(),
+            retries: Turns::new(),
+            last_place: 0,
             ended: VecDeque::new(),
             ended_bytes: 0,
             workers: 0,
+            workers_max,
+            running_retries: 0,
         }
     }
 
-    pub(super) fn slot(&self, id: JobId) -> Option<&Slot> {
-        self.known.get(&id)
+    pub(super) fn slot(&mut self, id: JobId) -> Option<&mut Slot> {
+        self.known.get_mut(&id)
+    }
+
+    /// Returns the slots of the jobs that wait, run or have ended.
+    pub(super) fn slots(&mut self) -> impl Iterator<Item = (JobId, &mut Slot)> {
+        self.known.iter_mut().map(|(id, slot)| (*id, slot))
+    }
+
+    pub(super) fn slots_of(&self, life: u128) -> impl Iterator<Item = &Slot> {
+        let jobs = self.known.range((life, 0, 0)..=(life, u64::MAX, u64::MAX));
+        jobs.map(|(_, slot)| slot)
     }
 
     /// Adds a job that is not known. Returns false if too many wait.
     pub(super) fn add(&mut self, facts: JobFacts, job: Job, slot: Slot) -> bool {
-        let has_room = self.waiting.len() < WAITING_MAX;
+        let (life, waiting) = (facts.id.0, self.first_attempts.len() + self.retries.len());
+        let (queue, last) = self.queue(facts.is_retry);
+        let has_room = waiting < WAITING_MAX * if queue.has(life) { 1 } else { 2 };
         if has_room {
+            queue.push(life, (facts, job), last);
             self.known.insert(facts.id, slot);
-            self.waiting.push_back((facts, job));
         }
         has_room
     }
 
     /// Counts a further worker, unless the kind has so many.
-    pub(super) fn add_worker(&mut self, workers_max: usize) -> bool {
-        let has_room = self.workers < workers_max;
+    pub(super) fn add_worker(&mut self) -> bool {
+        let has_room = self.workers < self.workers_max;
         self.workers += usize::from(has_room);
         has_room
     }
 
-    /// Returns the jobs of a worker's next attempt; none if the worker must end. A job that is no
-    /// longer `wanted` is forgotten.
+    /// Returns the jobs of a worker's next attempt; none if the worker must end. A job that does
+    /// not `begin` is forgotten. [`end_attempt`](Self::end_attempt) must follow for each other one.
     pub(super) fn next_attempt(
         &mut self,
         effects_max: usize,
-        is_wanted: impl Fn(&Job, &Slot) -> bool,
+        mut begin: impl FnMut(&Job, &mut Slot) -> bool,
     ) -> Vec<(JobFacts, Job)> {
         let (mut attempt, mut effects, mut bytes) = (Vec::new(), 0, 0);
-        while let Some((facts, job)) = self.waiting.pop_front_if(|(next, _)| {
-            let fits = effects + next.effects <= effects_max && bytes < BATCH_BYTES;
-            effects == 0 || (fits && !next.runs_alone)
-        }) {
-            if !self.slot(facts.id).is_some_and(|it| is_wanted(&job, it)) {
+        loop {
+            let is_retry = attempt.is_empty() && self.is_retry_next();
+            let (queue, last) = self.queue(is_retry);
+            let fits = queue.first().is_some_and(|(_, (next, _))| {
+                effects == 0 || (effects + next.effects <= effects_max && bytes < BATCH_BYTES)
+            });
+            let Some((facts, job)) = fits.then(|| queue.pop(last)).flatten() else {
+                break;
+            };
+            if !self.slot(facts.id).is_some_and(|it| begin(&job, it)) {
                 self.known.remove(&facts.id);
                 continue;
             }
             attempt.push((facts, job));
             (effects, bytes) = (effects + facts.effects, bytes + facts.bytes);
-            if facts.runs_alone {
+            if is_retry {
+                self.running_retries += 1;
                 break;
             }
         }
@@ -98,13 +132,41 @@ impl<Job, Slot> Jobs<Job, Slot> {
         attempt
     }
 
-    /// Forgets a job whose attempt has failed, so that its courier can add it again.
-    pub(super) fn forget(&mut self, id: JobId) {
-        self.known.remove(&id);
+    /// Notes the end of a job's attempt. `answer_bytes` is `None` after a failure, and the job is
+    /// then forgotten, so that its courier can add it again.
+    pub(super) fn end_attempt(&mut self, facts: JobFacts, answer_bytes: Option<usize>) {
+        self.running_retries -= usize::from(facts.is_retry);
+        // The outboxes that have come during the attempt go first.
+        for is_retry in [false, true] {
+            let (queue, last) = self.queue(is_retry);
+            queue.send_back(facts.id.0, last);
+        }
+        match answer_bytes {
+            Some(bytes) => self.keep(facts.id, bytes),
+            None => drop(self.known.remove(&facts.id)),
+        }
+    }
+
+    fn is_retry_next(&self) -> bool {
+        let reserved = self.workers_max.div_ceil(WORKERS_A_RESERVED_ONE);
+        let has_share = self.running_retries < (self.workers_max - reserved).max(1);
+        let place = |queue: &Turns<_>| queue.first().map_or(u64::MAX, |(place, _)| place);
+        has_share && place(&self.retries) < place(&self.first_attempts)
+    }
+
+    /// Returns one of the queues, and a place behind all others.
+    fn queue(&mut self, is_retry: bool) -> (&mut Turns<(JobFacts, Job)>, u64) {
+        self.last_place += 1;
+        let queue = if is_retry {
+            &mut self.retries
+        } else {
+            &mut self.first_attempts
+        };
+        (queue, self.last_place)
     }
 
     /// Keeps the slot of a job that has ended with an answer of this size.
-    pub(super) fn keep(&mut self, id: JobId, bytes: usize) {
+    fn keep(&mut self, id: JobId, bytes: usize) {
         self.ended.push_back((id, bytes));
         self.ended_bytes += bytes;
         while (self.ended.len() > ENDED_MAX || self.ended_bytes > ENDED_BYTES_MAX)

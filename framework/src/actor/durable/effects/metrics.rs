@@ -7,6 +7,7 @@ use metrics::{
 use tokio::time::Instant;
 
 const ATTEMPTS: &str = "quorate_effect_attempts_total";
+const CUT: &str = "quorate_effect_attempts_cut_total";
 const RUNNING: &str = "quorate_effect_attempts_running";
 const TIME: &str = "quorate_effect_attempt_seconds";
 
@@ -36,12 +37,22 @@ impl EffectMetrics {
         );
         describe_gauge!(RUNNING, Unit::Count, "Attempts that run, by effect.");
         describe_histogram!(TIME, Unit::Seconds, "Time of each attempt, by effect.");
+        describe_counter!(
+            CUT,
+            Unit::Count,
+            "Attempts that have outlasted the wait of a planned move, by effect."
+        );
+        counter!(CUT, "effect" => effect).increment(0);
         let ends = ["succeeded", "failed", "gave_up"];
         Self {
             ends: ends.map(|end| counter!(ATTEMPTS, "effect" => effect, "end" => end)),
             running: gauge!(RUNNING, "effect" => effect),
             time: histogram!(TIME, "effect" => effect),
         }
+    }
+
+    pub(super) fn count_cut(effect: &'static str) {
+        counter!(CUT, "effect" => effect).increment(1);
     }
 
     pub(super) fn begin(&self) -> AttemptTimer<'_> {

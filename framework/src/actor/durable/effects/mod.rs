@@ -6,17 +6,21 @@
 //! function   that function without its types, and its registration
 //! runner     runs the attempts of one kind on this node
 //! jobs       decides which of them begin, and keeps their results         (pure)
+//! turns      the queue in which actors take turns                         (pure)
+//! moving     lets a planned move wait for attempts
 //! metrics    the numbers of one kind
 //! ```
 //! The [outbox](crate::storage) keeps the effects, and decides when one is tried again. The rules
-//! F1 to F8 are in `docs/internals/effects.md`.
+//! F1 to F11 are in `docs/internals/effects.md`.
 
 mod attempt;
 mod function;
 mod jobs;
 mod metrics;
+mod moving;
 mod runner;
 mod saving;
+mod turns;
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -24,6 +28,7 @@ use std::time::Duration;
 
 pub use self::attempt::{EffectAttempt, EffectError};
 pub use self::function::EffectFunction;
+pub use self::moving::MovingEffects;
 pub(crate) use self::runner::EffectRunners;
 pub use self::saving::{AnswerMethod, EffectRun};
 use crate::message::schema::Subject;
@@ -41,8 +46,8 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 ///
 /// - **It begins only when its write is confirmed**, and runs beside the actor.
 /// - **It runs at least once**, also after the actor was forgotten or all nodes were down. All
-///   attempts have the same [idempotency key](EffectAttempt::key). They may overlap when the actor
-///   has moved to another node.
+///   attempts have the same [idempotency key](EffectAttempt::key). They may overlap after a
+///   fail-over, or if one outlasts the `shutdown` time for which a planned move waits.
 /// - **Its answer changes the actor's saved state once**, if it has a [method](EffectRun::then).
 ///
 /// The manual has [the details][page].

@@ -11,19 +11,21 @@ use tokio::time::{Instant, timeout};
 use tracing::{Instrument as _, Span};
 
 use super::function::{EffectTypes, Inputs, unreadable};
-use super::jobs::{JobFacts, Jobs};
+use super::jobs::{JobFacts, JobId, Jobs};
 use super::metrics::{AttemptEnd, EffectMetrics};
 use super::{EffectAttempt, EffectError, EffectFunction};
 use crate::actor::system::System;
-use crate::header::panics;
+use crate::header::open_work::WorkKind;
+use crate::header::ref_name::RefName;
+use crate::header::{WeakHeaderRef, panics};
 use crate::lease::Lease;
 use crate::mutations::ActorMutation;
 use crate::runtime::erased::{BoxFuture, erased};
 use crate::runtime::lock::{Mutex, RwLock};
 use crate::runtime::log_limiter::log_limited;
 use crate::storage::{
-    BatchFault, EffectJob, EffectOutcome, GaveUp, SavedMessage, StoredState, UnsentMessage,
-    saved_at,
+    BatchFailure, BatchFault, EffectJob, EffectOutcome, GaveUp, SavedMessage, StoredState,
+    UnsentMessage, saved_at,
 };
 
 /// The runner of each kind that a system has a function for.
@@ -35,8 +37,17 @@ pub(crate) struct EffectRunners {
 
 struct Runner {
     function: EffectFunction,
-    jobs: Mutex<Jobs<QueuedJob, watch::Sender<Option<EffectOutcome>>>>,
+    jobs: Mutex<Jobs<QueuedJob, JobSlot>>,
     metrics: EffectMetrics,
+}
+
+/// The result of a job, and the facts by which a planned move finds it.
+pub(super) struct JobSlot {
+    pub(super) outcome: watch::Sender<Option<EffectOutcome>>,
+    pub(super) lease: Option<Lease>,
+    pub(super) lane: RefName,
+    /// The start of the attempt, while a planned move should wait for it.
+    pub(super) running_since: Option<Instant>,
 }
 
 struct QueuedJob {
@@ -50,8 +61,8 @@ impl EffectRunners {
     pub(super) fn insert(&self, function: EffectFunction) {
         let name = function.settings.name;
         let runner = Runner {
+            jobs: Mutex::new(Jobs::new(function.concurrency)),
             function,
-            jobs: Mutex::new(Jobs::new()),
             metrics: EffectMetrics::new(name),
         };
         self.kinds.write().insert(name, Arc::new(runner));
@@ -59,6 +70,35 @@ impl EffectRunners {
 
     pub(super) fn types_of(&self, name: &str) -> Option<EffectTypes> {
         Some(self.kinds.read().get(name)?.function.types)
+    }
+
+    /// Shows each job under this lease to `visit`, with the name of its kind.
+    pub(super) fn visit(
+        &self,
+        lease: &Lease,
+        visit: &mut dyn FnMut(&'static str, JobId, &mut JobSlot),
+    ) {
+        for (kind, runner) in self.kinds.read().iter() {
+            for (id, slot) in runner.jobs.lock().slots() {
+                if slot
+                    .lease
+                    .as_ref()
+                    .is_some_and(|it| it.token == lease.token)
+                {
+                    visit(kind, id, slot);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn has_attempt(&self, life: u128) -> bool {
+        let kinds = self.kinds.read();
+        (kinds.values()).any(|it| {
+            it.jobs
+                .lock()
+                .slots_of(life)
+                .any(|it| it.running_since.is_some())
+        })
     }
 
     /// Drops all attempts, and the functions, which may keep their system alive.
@@ -70,7 +110,11 @@ impl EffectRunners {
 
     /// See [`Receivers::run_effects`](crate::storage::Receivers::run_effects).
     pub(crate) fn run(system: &System, job: EffectJob) -> BoxFuture<'static, EffectOutcome> {
-        let kind = job.batch.messages.first().map(|it| &*it.message.method);
+        let first = job.batch.messages.first();
+        if let Some(answer) = first.and_then(|it| GaveUp::answer_for_restored(it)) {
+            return Box::pin(ready(Ok(answer)));
+        }
+        let kind = first.map(|it| &*it.message.method);
         let runner = kind.and_then(|it| system.effects().kinds.read().get(it).cloned());
         let joined = runner.ok_or("this node has no function for it; add one by `.effect(..)`");
         let mut slot = match joined.and_then(|it| it.join(system, job)) {
@@ -101,13 +145,19 @@ impl Runner {
         if let Some(slot) = jobs.slot(facts.id)
             && !ActorMutation::RepeatsAtEachStart.is_planted()
         {
-            return Ok(slot.subscribe());
+            return Ok(slot.outcome.subscribe());
         }
-        let (slot, outcome) = watch::channel(None);
+        let (sender, outcome) = watch::channel(None);
+        let slot = JobSlot {
+            outcome: sender,
+            lease: job.job.lease.clone(),
+            lane: job.job.batch.to.clone(),
+            running_since: None,
+        };
         if !jobs.add(facts, job, slot) {
             return Err("too many effects of its kind wait on this node");
         }
-        let needs_worker = jobs.add_worker(self.function.concurrency);
+        let needs_worker = jobs.add_worker();
         drop(jobs);
         if needs_worker {
             (system.runtime()).spawn(erased(self.work_until_end(system.clone())));
@@ -126,9 +176,7 @@ impl Runner {
 
     async fn work(&self, system: &System) {
         loop {
-            let jobs = (self.jobs.lock()).next_attempt(self.function.batch_max, |job, slot| {
-                !slot.is_closed() && job.job.lease.as_ref().is_none_or(Lease::is_valid)
-            });
+            let jobs = (self.jobs.lock()).next_attempt(self.function.batch_max, QueuedJob::begin);
             let sole = match &jobs[..] {
                 [] => return,
                 [(_, job)] if job.count == 1 => Some(job),
@@ -222,23 +270,42 @@ impl Runner {
             let last = job.effects().last().map_or(0, |it| it.mark.number);
             let outcome = match answer {
                 Ok(answer) => Ok((last, answer.clone())),
-                Err(error) if error.may_have_happened => {
-                    Err(BatchFault::Transient.because(&error.reason))
-                }
+                Err(error) if error.may_have_happened => Err(BatchFailure {
+                    attempted_up_to: Some(last),
+                    ..BatchFault::Transient.because(&error.reason)
+                }),
                 Err(error) => Err(BatchFault::WithoutEffect.because(&error.reason)),
             };
             if let Some(slot) = jobs.slot(facts.id) {
-                slot.send_replace(Some(outcome));
+                slot.running_since = None;
+                slot.outcome.send_replace(Some(outcome));
             }
-            match answer {
-                Ok(answer) => jobs.keep(facts.id, answer.bytes.len()),
-                Err(_) => jobs.forget(facts.id),
-            }
+            jobs.end_attempt(*facts, answer.as_ref().ok().map(|it| it.bytes.len()));
         }
     }
 }
 
 impl QueuedJob {
+    /// Notes the start of an attempt. Returns false if the job must not have one now.
+    fn begin(&self, slot: &mut JobSlot) -> bool {
+        let EffectJob { lease, sender, .. } = &self.job;
+        if slot.outcome.is_closed() || lease.as_ref().is_some_and(|it| !it.is_valid()) {
+            return false;
+        }
+        // The move waits for a caller at a reply port, who may in turn wait for this effect.
+        let has_caller = || {
+            let sender = sender.as_ref().and_then(WeakHeaderRef::upgrade);
+            sender.is_some_and(|it| it.has_open(WorkKind::Port))
+        };
+        if lease.as_ref().is_some_and(Lease::is_moving) && !has_caller() {
+            let held = BatchFault::WithoutEffect.because("its actor is about to move");
+            slot.outcome.send_replace(Some(Err(held)));
+            return false;
+        }
+        slot.running_since = Some(Instant::now());
+        true
+    }
+
     fn effects(&self) -> &[Arc<UnsentMessage>] {
         &self.job.batch.messages[..self.count]
     }
@@ -253,7 +320,7 @@ impl QueuedJob {
             ),
             effects: self.count,
             bytes: self.effects().iter().map(|it| it.size()).sum(),
-            runs_alone: self.job.batch.is_retry,
+            is_retry: self.job.batch.is_retry,
         }
     }
 

@@ -257,7 +257,7 @@ impl RestorePlan {
         let is_safe = self.takes_all_back(survey) || (self.is_of_one_moment() && others.is_empty());
         if contents.unsent > 0 && arguments.unsent.is_none() && !is_safe {
             return Err(format!(
-                "these actors had {} unsent messages, which `quorate export` shows. Add --unsent run to send them: a receiver that has handled one since, and is not restored, may handle it again. Or add --unsent drop: then each is lost that has not arrived, or whose receiver is restored too. Effects count as such messages; a dropped one gets no answer.",
+                "these actors had {} unsent messages, which `quorate export` shows. Add --unsent run to send them: a receiver that has handled one since, and is not restored, may handle it again. Or add --unsent drop: then each is lost that has not arrived, or whose receiver is restored too. Effects count as such messages; the method of a dropped one gets GaveUp.",
                 contents.unsent
             ));
         }

@@ -1,0 +1,80 @@
+//! [`WaitingWork`]: the number and the age of the work in an outbox, for the operator (F11). Pure
+//! code.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::unsent::{UnsentMessage, saved_at};
+use crate::storage::millis;
+
+/// A kind of work that waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum WaitingKind {
+    /// An effect that has not ended.
+    Effect,
+    /// The answer of an effect, which its method has not taken.
+    Answer,
+    /// A durable message that its receiver has not confirmed.
+    Message,
+    /// The saves of one actor that its indexes do not show.
+    IndexChange,
+}
+
+/// The work of one kind that an actor has.
+#[derive(Clone, Debug)]
+pub struct WaitingWork {
+    /// The kind.
+    pub kind: WaitingKind,
+    /// The number of pieces.
+    pub count: usize,
+    /// The time since which the oldest piece waits, in milliseconds since 1970.
+    pub since: u64,
+    /// The kind of the oldest effect, or the method of the oldest answer or message.
+    pub name: String,
+}
+
+impl WaitingWork {
+    /// Sums up an outbox. `elapsed` and `now` are one moment, by its own clock and by the store's.
+    pub(super) fn of<'a>(
+        lanes: impl Iterator<Item = &'a VecDeque<Arc<UnsentMessage>>>,
+        answers: Option<(&UnsentMessage, Duration, usize)>,
+        index_since: Option<Duration>,
+        (elapsed, now): (Duration, u64),
+    ) -> Vec<Self> {
+        let (mut effects, mut messages) = ((0, None), (0, None));
+        for (lane, first) in lanes.filter_map(|it| Some((it, it.front()?))) {
+            let (count, oldest): &mut (usize, Option<&Arc<UnsentMessage>>) = match first.effect {
+                Some(_) => &mut effects,
+                None => &mut messages,
+            };
+            *count += lane.len();
+            *oldest = oldest
+                .iter()
+                .copied()
+                .chain([first])
+                .min_by_key(|it| it.mark.number);
+        }
+        let work = |kind, count, since, name: &str| Self {
+            kind,
+            count,
+            since,
+            name: name.to_owned(),
+        };
+        let saved = [
+            (WaitingKind::Effect, effects),
+            (WaitingKind::Message, messages),
+        ];
+        let saved = saved.into_iter().filter_map(|(kind, (count, oldest))| {
+            let UnsentMessage { mark, message, .. } = &**oldest?;
+            Some(work(kind, count, saved_at(mark.number), &message.method))
+        });
+        let time = |since| now.saturating_sub(millis(elapsed.saturating_sub(since)));
+        let answers = answers.map(|(effect, since, count)| {
+            let method = effect.answer_method().unwrap_or_default();
+            work(WaitingKind::Answer, count, time(since), method)
+        });
+        let index = index_since.map(|it| work(WaitingKind::IndexChange, 1, time(it), ""));
+        saved.chain(answers).chain(index).collect()
+    }
+}
