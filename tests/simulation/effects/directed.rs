@@ -18,7 +18,7 @@ use crate::{Outcome, observer};
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 
-fn run(scenario: impl AsyncFn() -> Outcome + Sync) {
+pub(super) fn run(scenario: impl AsyncFn() -> Outcome + Sync) {
     Simulation::new().replays(0).run(async || {
         observer::watch_panics();
         scenario().await?;

@@ -3,12 +3,21 @@
 //! - `customer`: the actor, which pays and feeds; `outside`: the provider and the feed's consumer.
 //! - `sweep`: random purchases under all faults, and planted faults that it must find.
 //! - `directed`: distance, restarts, restores, and the status and commands for a stuck effect.
+//! - `shop`: an actor with jobs of any length, for `answers`, `moves`, `sharing` and `waiting`, and
+//!   for the sweeps of `open_work`.
 
+mod answers;
 mod customer;
 mod directed;
+mod moves;
+#[cfg(feature = "slow")]
+mod open_work;
 mod outside;
+mod sharing;
+mod shop;
 #[cfg(feature = "slow")]
 mod sweep;
+mod waiting;
 
 use quorate::Effect;
 use quorate_regions::prelude::*;

@@ -3,9 +3,11 @@
 //! - `counter`: the actor, whose calls cost processor time, a wait or a save.
 //! - `load`: calls that arrive at a fixed rate, whether or not earlier ones were answered.
 //! - `floods`: the excess is refused, and the rest is answered.
+//! - `chains`: the same for a flood that passes through actors.
 //! - `spared`: the work that is never refused.
 //! - `crawls`: more keys are called than a node may run.
 
+mod chains;
 mod counter;
 mod crawls;
 mod floods;

@@ -27,6 +27,11 @@ async fn assert_is_of_one_moment(world: &World, name: &str, cart: ActorRef<Cart>
     write(&cart, LINES, WIDTH).await;
     let command = format!("backup a.jsonl --name {name}");
     let backup = world.begin_backup(&command).await;
+    // The backup stands still for a moment, so that saves meet it on each schedule.
+    let backup = async {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        backup.await
+    };
     tokio::select! {
         printed = backup => drop(printed.unwrap()),
         () = rewrite(&cart) => unreachable!(),

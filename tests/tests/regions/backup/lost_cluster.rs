@@ -123,7 +123,9 @@ fn a_paused_name_keeps_its_reminders_and_messages_back_while_other_names_run() {
         world.restart_with("node.paused", None).await;
         until_items(&world.till(), &[1]).await;
         until_items(&world.cart("bob"), &[2]).await;
-        world.run("status").await.unwrap();
+        // The status has named the old message, and learns of its delivery a moment later.
+        let is_well = async || world.run("status").await.is_ok();
+        world.cluster.until(is_well).await.unwrap();
     });
 }
 
