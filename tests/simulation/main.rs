@@ -13,6 +13,7 @@
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `overload`: more calls than a node can answer.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
+//! - `replies`: the saved replies of calls with a key.
 //! - `one_node`: the helpers of directed scenarios.
 //! - `thin_replicas`: nodes without records.
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
@@ -43,6 +44,7 @@ mod observer;
 mod one_node;
 mod overload;
 mod planted;
+mod replies;
 mod settling;
 mod sweeps;
 mod table_model;

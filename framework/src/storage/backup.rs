@@ -39,7 +39,9 @@ pub enum EntryContent {
     Unsent(UnsentFacts),
     /// The note that the receiver has confirmed the message before.
     Confirmation,
-    /// A schema, an idempotency key or a mark.
+    /// An idempotency key.
+    Reply(ReplyFacts),
+    /// A schema or a mark.
     Other,
 }
 
@@ -136,6 +138,8 @@ impl EntryReader {
                         EntryContent::Unsent(UnsentFacts::of(it))
                     })
             }
+            (Some(SpaceKind::Expiring { .. }), _) => (self.receipts.facts_of_entry(&key, &value))
+                .map_or(EntryContent::Other, EntryContent::Reply),
             _ => EntryContent::Other,
         }
     }

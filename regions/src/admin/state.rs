@@ -213,11 +213,12 @@ async fn state_of_key(records: &NamedRecords, key: &str, request: StateRequest) 
                 return json(&());
             };
             let state = shown.record.state.clone().map(stored);
-            let entries = if state.is_some_and(|it| it.has_entries()) {
-                records.shown_entries(key, None).await
-            } else {
-                Ok(ShownEntries::default())
-            };
+            let entries =
+                if state.is_some_and(|it| it.has_entries() || !it.reply_facts().is_empty()) {
+                    records.shown_entries(key, None).await
+                } else {
+                    Ok(ShownEntries::default())
+                };
             record_json(shown, entries.map_err(|it| it.to_string()))
         }
         StateRequest::Page(page) => {

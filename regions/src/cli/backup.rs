@@ -31,6 +31,9 @@ pub(super) enum BackupCommand {
         file: PathBuf,
         #[command(flatten)]
         selection: Selection,
+        /// Also print the saved replies of actors that have a state
+        #[arg(long)]
+        replies: bool,
     },
     /// Save actors of a backup in the running cluster
     Restore(RestoreArguments),
@@ -59,9 +62,13 @@ async fn outcome(
 ) -> Result<Result<(), String>, Exit> {
     Ok(match command {
         BackupCommand::Verify { file } => contents::verify(&file, printer),
-        BackupCommand::Export { file, selection } => {
+        BackupCommand::Export {
+            file,
+            selection,
+            replies,
+        } => {
             printer.reserve_for_data();
-            export::export(&file, &selection, printer)
+            export::export(&file, &selection, replies, printer)
         }
         BackupCommand::Backup(arguments) => {
             if is_standard(&arguments.file) {

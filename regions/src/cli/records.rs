@@ -6,7 +6,7 @@ use quorate::host::EFFECT_RECEIVER;
 
 use super::Exit;
 use crate::admin::{JsonRecord, JsonRecords};
-use crate::hosting::{ShownEntries, ShownMessage, TablePosition};
+use crate::hosting::{REPLIES, ShownEntries, ShownMessage, TablePosition};
 use crate::report::printable;
 use crate::terminal::{Printer, printable_json, size, time};
 
@@ -138,7 +138,7 @@ where
             ));
         };
         for entry in table.entries.iter().take(left) {
-            printer.line(entry_line(entry));
+            printer.line(entry_line(name, entry));
         }
         (next, left) = (table.next, left.saturating_sub(table.entries.len()));
     }
@@ -149,7 +149,7 @@ fn entries(printer: &mut Printer<'_>, shown: &ShownEntries) {
     for table in &shown.tables {
         printer.line(format_args!("table {:?}:", table.name));
         for entry in &table.entries {
-            printer.line(format_args!("  {}", entry_line(entry)));
+            printer.line(format_args!("  {}", entry_line(&table.name, entry)));
         }
         if table.next.is_some() {
             printer.line("  and more; --table prints all entries");
@@ -177,8 +177,26 @@ pub(super) fn message_line(it: &ShownMessage) -> String {
     format!("{head}: {}", value(it.arguments.as_deref()))
 }
 
-fn entry_line((key, json): &(String, Option<String>)) -> String {
-    format!("{}\t{}", printable_json(key), value(json.as_deref()))
+fn entry_line(table: &str, (key, json): &(String, Option<String>)) -> String {
+    let dated = json
+        .as_deref()
+        .filter(|_| table == REPLIES)
+        .and_then(with_date);
+    let json = dated.as_ref().or(json.as_ref());
+    format!(
+        "{}\t{}",
+        printable_json(key),
+        value(json.map(String::as_str))
+    )
+}
+
+/// Writes the end of a saved reply as a date.
+fn with_date(reply: &str) -> Option<String> {
+    let (millis, rest) = reply.strip_prefix(r#"{"ends_at":"#)?.split_once(',')?;
+    Some(format!(
+        r#"{{"ends_at":"{}",{rest}"#,
+        time(millis.parse().ok()?)
+    ))
 }
 
 fn value(json: Option<&str>) -> String {

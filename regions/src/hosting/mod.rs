@@ -44,9 +44,9 @@ pub(crate) use host::{
 };
 pub(crate) use problems::{LeaseProblems, NodeProblems};
 pub(crate) use shapes::Shapes;
-#[cfg(feature = "cli")]
-pub(crate) use shown_entries::ShownMessage;
 pub(crate) use shown_entries::{NOT_WAITING, ShownEntries, TablePosition, check_droppable};
+#[cfg(feature = "cli")]
+pub(crate) use shown_entries::{REPLIES, ShownMessage};
 pub(crate) use start_notes::StartNotes;
 pub(crate) use store::{LeaseStore, StateRows, StoreRequest, Task, stored};
 pub(crate) use unsent::{UnsentAnswer, UnsentRequest};

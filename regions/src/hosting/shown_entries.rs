@@ -17,6 +17,9 @@ use crate::records::WallTime;
 const FIRST_ENTRIES: u16 = 10;
 const PAGE_ENTRIES: u16 = 500;
 
+/// The name under which the replies of calls with an idempotency key are shown.
+pub(crate) const REPLIES: &str = "quorate.replies";
+
 /// The most messages in an overview.
 const MESSAGES_MAX: usize = 100;
 
@@ -74,10 +77,21 @@ impl ShownEntries {
         page: Option<TablePosition>,
     ) -> Result<Self, SaveError> {
         let (mut shown, mut room) = (Self::default(), JSON_BYTES_MAX);
-        let Some(saved) = state.and_then(|it| SavedEntries::of(it, rows)) else {
+        let saved = state.and_then(|it| SavedEntries::of(it, rows.clone()));
+        let tables = match &saved {
+            Some(saved) => saved.tables().await?,
+            None => Vec::new(),
+        };
+        let wants_replies = page.as_ref().is_none_or(|it| it.table == REPLIES);
+        if let Some(state) = state.filter(|_| wants_replies && !tables.contains(&REPLIES.into())) {
+            let after = page.as_ref().map(|it| &it.after[..]);
+            let replies = ShownTable::of_replies(state, rows, after, &mut room).await?;
+            let is_shown = page.is_some() || !replies.entries.is_empty();
+            shown.tables.extend(is_shown.then_some(replies));
+        }
+        let Some(saved) = saved else {
             return Ok(shown);
         };
-        let tables = saved.tables().await?;
         if let Some(page) = page {
             if tables.contains(&page.table) {
                 shown
@@ -100,6 +114,7 @@ impl ShownEntries {
                 .tables
                 .push(ShownTable::read(&saved, start, FIRST_ENTRIES, &mut room).await?);
         }
+        shown.tables.sort_by_key(|it| it.name == REPLIES);
         Ok(shown)
     }
 }
@@ -118,6 +133,35 @@ impl ShownMessage {
 }
 
 impl ShownTable {
+    /// Reads the first idempotency keys of a record, or a page of them, as if they were a table.
+    async fn of_replies(
+        state: &StoredState,
+        rows: Option<Arc<dyn RowStore>>,
+        page_from: Option<&[u8]>,
+        room: &mut usize,
+    ) -> Result<Self, SaveError> {
+        let limit = page_from.map_or(FIRST_ENTRIES, |_| PAGE_ENTRIES);
+        let from = String::from_utf8_lossy(page_from.unwrap_or_default());
+        let mut table = Self {
+            name: REPLIES.to_owned(),
+            entries: Vec::new(),
+            next: None,
+        };
+        for reply in SavedEntries::replies(state, rows, &from, limit + 1).await? {
+            if table.entries.len() >= limit.into() || *room == 0 {
+                table.next = Some(reply.key.into());
+                break;
+            }
+            let json = reply.reply.filter(|it| it.len() <= JSON_BYTES_MAX);
+            let json = json.as_deref().unwrap_or("null");
+            let value = format!(r#"{{"ends_at":{},"reply":{json}}}"#, reply.end);
+            *room = room.saturating_sub(value.len());
+            let key = StoredState::of(&reply.key).to_json().unwrap_or_default();
+            table.entries.push((key, Some(value)));
+        }
+        Ok(table)
+    }
+
     async fn read(
         saved: &SavedEntries,
         start: TablePosition,

@@ -1,10 +1,11 @@
-//! `quorate export`: a line of JSON for each actor, each entry of a table and each unsent message.
+//! `quorate export`: a line of JSON for each actor, entry of a table, unsent message and saved
+//! reply.
 
 use std::io;
 use std::path::Path;
 
 use quorate::StoredState;
-use quorate::host::{EntryContent, UnsentFacts};
+use quorate::host::{EntryContent, ReplyFacts, UnsentFacts};
 use serde_json::json;
 
 use super::arguments::Selection;
@@ -18,9 +19,12 @@ use crate::terminal::{Printer, printable_json, time};
 /// The size from which lines are written.
 const BUFFER_BYTES: usize = 64 << 10;
 
+/// Prints a backup. The replies of an actor without a state are always shown, because no other line
+/// would tell of the data that a deletion has left.
 pub(crate) fn export(
     path: &Path,
     selection: &Selection,
+    all_replies: bool,
     printer: &mut Printer<'_>,
 ) -> Result<(), String> {
     let file = open_for_passes(path)?;
@@ -47,7 +51,9 @@ pub(crate) fn export(
     let (mut reader, mut text) = (from_start(&file)?, String::new());
     // The start of the lines of a chosen actor, and the length of the line of its last entry.
     let (mut owner, mut last_bytes) = (None, 0);
+    let mut shows_replies = false;
     while let Some(item) = reader.next()? {
+        let mut replies = Vec::new();
         let fields = match item {
             BackupItem::Actor(actor) => {
                 let is_chosen = names.contains(&reader.part.name)
@@ -59,6 +65,15 @@ pub(crate) fn export(
                         json!(actor.key)
                     )
                 });
+                let state = actor.state.clone().filter(|_| is_chosen).map(stored);
+                shows_replies =
+                    all_replies || state.as_ref().and_then(StoredState::state_shape).is_none();
+                replies.extend(
+                    state
+                        .iter()
+                        .filter(|_| shows_replies)
+                        .flat_map(StoredState::reply_facts),
+                );
                 is_chosen.then(|| actor_fields(actor))
             }
             BackupItem::Entry(_) if owner.is_none() => None,
@@ -78,6 +93,7 @@ pub(crate) fn export(
                         text.truncate(text.len() - last_bytes);
                         None
                     }
+                    EntryContent::Reply(reply) => shows_replies.then(|| reply_fields(&reply)),
                     EntryContent::Other => None,
                 }
             }
@@ -85,12 +101,13 @@ pub(crate) fn export(
         if text.len() >= BUFFER_BYTES && !print(printer, &std::mem::take(&mut text))? {
             return Ok(());
         }
-        let line = owner
-            .as_ref()
-            .zip(fields)
-            .map(|(owner, fields)| printable_json(&format!("{{{owner},{fields}}}")) + "\n");
-        last_bytes = line.as_ref().map_or(0, String::len);
-        text.extend(line);
+        last_bytes = 0;
+        let all = fields.into_iter().chain(replies.iter().map(reply_fields));
+        for (owner, fields) in owner.iter().cycle().zip(all) {
+            let line = printable_json(&format!("{{{owner},{fields}}}")) + "\n";
+            last_bytes = line.len();
+            text += &line;
+        }
     }
     print(printer, &text).map(drop)
 }
@@ -115,6 +132,15 @@ fn actor_fields(actor: SavedActor) -> String {
         field("state", state.and_then(|it| it.into_parts().0)),
         field("arguments", actor.arguments.map(stored)),
         json!(reminders),
+    )
+}
+
+fn reply_fields(reply: &ReplyFacts) -> String {
+    format!(
+        r#""idempotency_key":{},"ends_at":"{}","reply":{}"#,
+        json!(reply.key),
+        time(reply.end),
+        reply.reply.as_deref().unwrap_or("null"),
     )
 }
 
