@@ -285,6 +285,14 @@ impl RefName {
     pub fn without_key<A: Actor>(cx: &Context<A>) -> Option<&str> {
         Some(cx.cell().header.named()?.name.parts().0)
     }
+
+    /// Returns the name that was [given](Self::give_to) to a ref, without the key.
+    pub fn of_ref<A: Actor>(actor: &ActorRef<A>) -> Option<&str> {
+        match &ActorRef::raw(actor).to {
+            To::Redirected(target) => Some(target.name.get()?.parts().0),
+            To::Local(_) | To::Remote(_) => None,
+        }
+    }
 }
 
 /// Archives the node of an address. Leaves out the actor's name for a peer that reads no names.

@@ -1,13 +1,19 @@
 //! [`SendByName`]: durable sends to registered names, in a chain that has borrowed the context.
 
-use quorate::{Actor, ActorRef, Method, Name, Request, Saving};
+use quorate::host::{RefName, is_first_warning};
+use quorate::{Actor, ActorRef, Method, Name, Request, Saving, System};
 
 use super::InCluster as _;
+use crate::sharding::RefNames;
 
 /// Gives a [`Saving`] methods that [send](Saving::send) to an actor by its name.
 ///
-/// `cx.save(..)` borrows the context, so the same chain cannot call `cx.keyed(..)`. For a place or
-/// a child, take the ref before the save.
+/// `cx.save(..)` borrows the context, so the same chain cannot call `cx.keyed(..)`. For a child,
+/// or for `cx.me()` as an argument, take the ref before the save.
+///
+/// A regional name has an actor of each key in each region, and `send_to` means the one in the
+/// region where the sender happens to run. So a global actor names the region by `send_to_at`, and
+/// the log warns if it does not.
 ///
 /// ```
 /// use quorate_regions::prelude::*;
@@ -40,6 +46,26 @@ pub trait SendByName: sealed::IsSaving + Sized {
         message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
     ) -> Self;
 
+    /// As [`send_to`](Self::send_to), for the actor [`at`](crate::KeyedActors::at) a place or in a
+    /// region.
+    #[must_use = "a state is saved by `.await`"]
+    fn send_to_at<B: Actor, M: Method<Actor = B>>(
+        self,
+        name: Name<B>,
+        place: &str,
+        key: &str,
+        message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
+    ) -> Self;
+
+    /// As [`send_to_singleton`](Self::send_to_singleton), for a regional singleton in this region.
+    #[must_use = "a state is saved by `.await`"]
+    fn send_to_singleton_at<B: Actor, M: Method<Actor = B>>(
+        self,
+        name: Name<B>,
+        region: &str,
+        message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
+    ) -> Self;
+
     /// Saves a durable message for the singleton with this name.
     #[must_use = "a state is saved by `.await`"]
     fn send_to_singleton<B: Actor, M: Method<Actor = B>>(
@@ -57,6 +83,32 @@ impl<A: Actor> SendByName for Saving<'_, A> {
         message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
     ) -> Self {
         let receiver = self.system().keyed(name).get(key);
+        let names = (
+            RefName::without_key(self.context()),
+            RefName::of_ref(&receiver),
+        );
+        check_region(self.system(), name.as_str(), names);
+        self.send(message(&receiver))
+    }
+
+    fn send_to_at<B: Actor, M: Method<Actor = B>>(
+        self,
+        name: Name<B>,
+        place: &str,
+        key: &str,
+        message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
+    ) -> Self {
+        let receiver = self.system().keyed(name).at(place).get(key);
+        self.send(message(&receiver))
+    }
+
+    fn send_to_singleton_at<B: Actor, M: Method<Actor = B>>(
+        self,
+        name: Name<B>,
+        region: &str,
+        message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
+    ) -> Self {
+        let receiver = self.system().singleton_at(name, region);
         self.send(message(&receiver))
     }
 
@@ -66,7 +118,27 @@ impl<A: Actor> SendByName for Saving<'_, A> {
         message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
     ) -> Self {
         let receiver = self.system().singleton(name);
+        let names = (
+            RefName::without_key(self.context()),
+            RefName::of_ref(&receiver),
+        );
+        check_region(self.system(), name.as_str(), names);
         self.send(message(&receiver))
+    }
+}
+
+/// Warns once for each name if a global sender has left the region of its receiver to chance.
+fn check_region(system: &System, name: &'static str, refs: (Option<&str>, Option<&str>)) {
+    if let (Some(sender), Some(receiver)) = refs
+        && let (None, Some(region)) = (RefNames::region_in(sender), RefNames::region_in(receiver))
+        && is_first_warning(system, "send_to", name)
+    {
+        tracing::warn!(
+            sender,
+            name,
+            region,
+            "a global actor has sent to a regional name without naming a region, so the receiver depends on where the sender runs; use `send_to_at` or `send_to_singleton_at`"
+        );
     }
 }
 

@@ -33,9 +33,14 @@ impl RefNames {
 
     /// Returns the place or the region in the name of an actor.
     pub(crate) fn place_of<A: Actor>(cx: &Context<A>) -> Option<&str> {
-        let (_cluster, name) = RefName::without_key(cx)?.split_once('/')?;
-        let region = name.split_once('/').map(|(region, _)| region);
-        region.or_else(|| Some(name.split_once('@')?.1))
+        let name = RefName::without_key(cx)?;
+        Self::region_in(name).or_else(|| Some(name.split_once('@')?.1))
+    }
+
+    /// Returns the region in the name of a regional actor.
+    pub(crate) fn region_in(name: &str) -> Option<&str> {
+        let (_cluster, name) = name.split_once('/')?;
+        Some(name.split_once('/')?.0)
     }
 
     /// Returns the name of a key's actor.

@@ -2,6 +2,7 @@
 
 mod names;
 mod regional;
+mod sends;
 
 use std::ffi::OsString;
 

@@ -1,0 +1,69 @@
+//! A durable message for a regional name goes to the region that its sender names.
+
+use quorate_regions::prelude::*;
+use quorate_regions::testing::TestCluster;
+use tests::log_capture::LogCapture;
+use tests::simulate;
+use tracing::Level;
+
+static DESK: Name<Clerk> = Name::new("desk");
+static PEOPLE: Name<Clerk> = Name::new("people");
+
+#[actor]
+struct Clerk(#[saved] u32);
+
+#[actor]
+impl Clerk {
+    pub async fn tell(
+        &self,
+        region: Option<String>,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        let saving = cx.save(&self.0);
+        match region {
+            Some(region) => saving.send_to_at(PEOPLE, &region, "ann", |it| it.hear()),
+            None => saving.send_to(PEOPLE, "ann", |it| it.hear()),
+        }
+        .await
+    }
+
+    pub async fn hear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        self.0 += 1;
+        cx.save(&self.0).await
+    }
+}
+
+#[test]
+fn a_global_sender_names_the_region_or_is_warned_once() {
+    simulate(async || {
+        let (log, _guard) = LogCapture::install(Level::WARN);
+        let site = TestCluster::start_with(
+            &[("east", 1), ("south", 1), ("west", 1)],
+            |it| {
+                it.set("singletons.people.scope", "region")
+                    .set("singletons.desk.home", ["west"])
+            },
+            |node| (node.keyed(PEOPLE, |_| Clerk::spec())).singleton(DESK, Clerk::spec()),
+        );
+        let site = site.await.expect("it starts");
+        site.settle().await.expect("it settles");
+        let node = site.node("west", 0);
+        let (desk, people) = (node.singleton(DESK), node.keyed(PEOPLE));
+        let warnings = || {
+            let lines = log.take().into_iter();
+            lines.filter(|it| it.contains("`send_to_at`")).count()
+        };
+
+        desk.tell(Some("east".to_owned())).await.unwrap().unwrap();
+        people.get("bob").tell(None).await.unwrap().unwrap();
+        assert_eq!(warnings(), 0);
+        for _ in 0..2 {
+            desk.tell(None).await.unwrap().unwrap();
+        }
+        assert_eq!(warnings(), 1);
+        for (region, expected) in [("east", 1), ("west", 3)] {
+            let heard = async || people.at(region).saved::<u32>("ann").await == Ok(Some(expected));
+            site.until(heard).await.expect(region);
+        }
+    });
+}
