@@ -184,12 +184,12 @@ async fn silent_voter() -> Result<String, SimulationError> {
     n1.kill().await;
     sleep(5 * SECOND).await;
     n0.kill().await;
+    // The start of `n2` must go on during the check, because a start that is dropped ends its node.
     tokio::select! {
-        restarted = n1.restart() => restarted?,
+        checked = async { n1.restart().await?; workload.check().await } => checked?,
         // A voter that was replaced may stay away.
         restarted = async { n2.restart().await?; std::future::pending().await } => return restarted,
     }
-    workload.check().await?;
     Ok(status)
 }
 
