@@ -45,8 +45,8 @@ struct State {
     looks: usize,
     paused_until: Option<Instant>,
     evicted_at: Option<Instant>,
-    /// The time since which no start has found room.
-    full_since: Option<Instant>,
+    /// The time since which no start has found room, and that of the last attempt.
+    full: Option<(Instant, Instant)>,
 }
 
 /// Counts one actor, until this is dropped.
@@ -67,7 +67,7 @@ impl RunningActors {
             looks: 0,
             paused_until: None,
             evicted_at: None,
-            full_since: None,
+            full: None,
         })))
     }
 
@@ -81,9 +81,11 @@ impl RunningActors {
         }
         let mut state = self.0.lock();
         if has_room {
-            state.full_since = None;
+            state.full = None;
         } else if !insists && state.bound.is_strict() {
-            state.full_since.get_or_insert(began);
+            // An earlier burst says nothing about the actors that run now.
+            let lasting = state.full.filter(|(_, last)| began < *last + EVICTION_TIME);
+            state.full = Some((lasting.map_or(began, |it| it.0), Instant::now()));
             drop(state);
             return None;
         }
@@ -93,8 +95,8 @@ impl RunningActors {
 
     /// Returns whether no start has found room for a while.
     pub(super) fn has_long_been_full(&self) -> bool {
-        let since = self.0.lock().full_since;
-        since.is_some_and(|it| it.elapsed() > 2 * EVICTION_TIME)
+        let full = self.0.lock().full;
+        full.is_some_and(|(since, _)| since.elapsed() > 2 * EVICTION_TIME)
     }
 
     fn wait_for_place(self: &Arc<Self>) -> Place {

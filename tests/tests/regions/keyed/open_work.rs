@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use futures_util::future::join_all;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use quorate::{Effect, EffectError, GaveUp, Table};
 use quorate_regions::prelude::*;
@@ -124,6 +125,20 @@ fn an_eviction_waits_for_the_task_of_a_method() {
         sleep(SECOND).await;
         assert_eq!(FINISHED.load(Ordering::Relaxed), 20);
         assert_eq!(lost(&metrics, "task"), Some(0.0));
+    });
+}
+
+#[test]
+fn a_burst_of_short_tasks_is_not_refused_because_of_an_earlier_one() {
+    simulate(async || {
+        let (_site, carts, _) = start(4).await;
+        let burst = async |first: u32, time| {
+            let call = async |it: u32| carts.get(&it.to_string()).notify(time).await;
+            join_all((first..first + 12).map(call)).await
+        };
+        assert!(burst(0, 4 * SECOND).await.contains(&Err(CallError::Busy)));
+        sleep(20 * SECOND).await;
+        assert_eq!(burst(12, 300 * MS).await, [const { Ok(()) }; 12]);
     });
 }
 
