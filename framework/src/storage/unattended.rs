@@ -62,7 +62,8 @@ pub async fn drop_unsent(
 ) -> Result<usize, SaveError> {
     let numbers: BTreeSet<_> = numbers.into_iter().collect();
     let chosen = |it: &UnsentMessage| numbers.contains(&it.mark.number);
-    end_unsent(store, &chosen, &GaveUp::answer_for_dropped).await
+    let (count, unsaved) = end_unsent(store, &chosen, &GaveUp::answer_for_dropped).await?;
+    Ok(count - unsaved)
 }
 
 impl EffectResults {
@@ -80,33 +81,37 @@ impl EffectResults {
     /// the store.
     ///
     /// # Errors
-    /// The store has failed. The effects that it still has run again.
+    /// The store has failed, or the record has no room. The effects that it still has run again.
     pub async fn save(self, store: Arc<dyn StateStore>) -> Result<(), SaveError> {
         let answer = |it: &UnsentMessage| {
             let place = |number| (it.mark.life, it.to.clone(), number);
             let (_, (last, answer)) = self.0.range(place(0)..=place(it.mark.number)).next_back()?;
             (it.mark.number <= *last).then(|| answer.clone())
         };
-        end_unsent(store, &|it| answer(it).is_some(), &answer).await?;
-        Ok(())
+        match end_unsent(store, &|it| answer(it).is_some(), &answer).await? {
+            (_, 0) => Ok(()),
+            (_, unsaved) => Err(SaveError::Failed(format!(
+                "the record of an actor has no room for {unsaved} answers"
+            ))),
+        }
     }
 }
 
-/// Ends the chosen messages, and returns the number of those that have left the record.
+/// Ends the chosen messages, and returns their number, and that of the answers without room.
 async fn end_unsent(
     store: Arc<dyn StateStore>,
     chosen: &(dyn Fn(&UnsentMessage) -> bool + Sync),
     answer: &(dyn Fn(&UnsentMessage) -> Option<StoredState> + Sync),
-) -> Result<usize, SaveError> {
+) -> Result<(usize, usize), SaveError> {
     let mut record = load(OpenRecord::new(store, None)).await?;
     let Some(entries) = record.sending().cloned() else {
-        return Ok(0);
+        return Ok((0, 0));
     };
     let count = entries.outbox.lock().end_all(chosen, answer);
     while entries.outbox.lock().write_at().is_some() {
         save(&mut record, EntryChange::Deliveries).await?;
     }
-    Ok(count - entries.outbox.lock().unsaved_answers())
+    Ok((count, entries.outbox.lock().unsaved_answers()))
 }
 
 /// Returns the number up to which a receiver has handled the batch of a query; `None` if

@@ -261,7 +261,6 @@ impl ProblemTable {
         let overdue: Vec<_> = overdue.collect();
         let &((since, key, name), kind) = overdue.iter().min()?;
         let detail = match kind {
-            WaitingKind::Effect if name.is_empty() => "an effect that a restore has dropped".into(),
             WaitingKind::Effect => format!("an effect of the kind `{name}`"),
             WaitingKind::Answer => format!("{ANSWER} for the method `{name}`"),
             WaitingKind::Message => format!("a durable message for the method `{name}`"),

@@ -8,9 +8,10 @@ use tokio::time::{Instant, sleep};
 
 use super::directed::run;
 use super::shop::{
-    BEGUN, DONE, Kind, MS, NEVER, SECOND, SHOPS, Shop, job, order, saved, with_provider,
+    BEGUN, DONE, FAILURES, Kind, MS, NEVER, SECOND, SHOPS, Shop, job, order, saved, with_provider,
+    with_shops,
 };
-use crate::one_node::command;
+use crate::one_node::{command, one_node};
 
 static HEAD: Name<Shop> = Name::new("head");
 const KEYS: u32 = 12;
@@ -92,6 +93,25 @@ fn a_node_that_leaves_saves_the_results_of_actors_that_have_ended() {
         node.restart().await?;
         sleep(20 * SECOND).await;
         assert_once_and_in_order();
+        Ok(())
+    });
+}
+
+#[test]
+fn a_move_repeats_no_effect_whose_answer_has_found_no_room_in_its_record() {
+    run(async || {
+        let cluster = one_node(with_shops).await?;
+        let node = cluster.node("east", 0);
+        FAILURES.set(u32::MAX);
+        let labels: Vec<_> = (0..300).map(|it| it.to_string()).collect();
+        order(node, "ann", Kind::Sync, labels.iter().map(|it| job(it, MS))).await?;
+        sleep(5 * SECOND).await;
+        node.leave().await?;
+        FAILURES.set(0);
+        node.restart().await?;
+        sleep(30 * SECOND).await;
+        assert_eq!(saved(node, "ann").await?.answers, labels);
+        assert_eq!(BEGUN.take(), labels);
         Ok(())
     });
 }

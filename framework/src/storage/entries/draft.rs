@@ -15,6 +15,9 @@ use crate::storage::{Change, Contents, Mark, SaveError, SpaceId, UnsentMessage};
 /// The size up to which the entries of a space, or the idempotency keys, stay in the record.
 pub(crate) const SMALL_BYTES_MAX: usize = 4 << 10;
 
+/// The size of the tail up to which it takes waiting answers. No save waits for room at that size.
+const TAIL_WITH_ANSWERS_MAX: usize = 256 << 10;
+
 /// A part of one write that concerns entries.
 pub(crate) enum EntryChange {
     Put(EncodedEntry),
@@ -167,10 +170,27 @@ impl<'a> Draft<'a> {
             for (key, value) in outbox.take_unsaved(self.next.number) {
                 self.set(space, key, value);
             }
+            if outbox.unsaved_answers() > 0 {
+                for (key, value) in outbox.keep_answers(self.room_for_answers()) {
+                    self.set(space, key, Some(value));
+                }
+            }
             if outbox.is_empty() {
                 self.next.extras.spaces.remove(Some(space));
             }
         }
+    }
+
+    /// Returns the bytes that this save can spare for the answers that must wait in the outbox.
+    /// Without rows, those would take the room of the actor's own saves for long.
+    fn room_for_answers(&self) -> usize {
+        if !self.entries.may_get_rows() {
+            return 0;
+        }
+        let free = self
+            .bytes_max
+            .saturating_sub(self.next.bytes_with_reserve());
+        (free.min(TAIL_WITH_ANSWERS_MAX)).saturating_sub(self.known.tail.bytes())
     }
 
     /// Drops the spaces that have ended, and gives rows to those that have grown (T7).

@@ -64,13 +64,6 @@ impl GaveUp {
         let key = &unsent.effect.as_ref()?.key;
         Some(Self::new(key, "an operator has dropped it", true).into_answer())
     }
-
-    /// Returns the number and the answer of an effect, if a restore has dropped it.
-    pub(crate) fn answer_for_restored(unsent: &UnsentMessage) -> Option<(u64, StoredState)> {
-        let key = &unsent.effect.as_ref().filter(|_| unsent.is_dropped())?.key;
-        let answer = Self::new(key, "a restore has dropped it", true).into_answer();
-        Some((unsent.mark.number, answer))
-    }
 }
 
 impl fmt::Display for GaveUp {

@@ -97,12 +97,16 @@ impl Outbox {
     /// each lane and the longest pause, and returns the actual one.
     pub(super) fn load(
         &mut self,
-        unsent: UnsentMessage,
+        mut unsent: UnsentMessage,
         is_confirmed: bool,
         age: Duration,
         pause: impl FnOnce(&UnsentMessage, Duration) -> Duration,
     ) {
+        let answer = unsent.effect.as_mut().and_then(|it| it.answer.take());
         let (to, unsent) = (unsent.to.clone(), self.counted(unsent));
+        if let Some(answer) = answer {
+            return self.answers.push_kept(unsent, answer);
+        }
         let lane = self.lanes.entry(to.clone()).or_default();
         if lane.waiting.is_empty() {
             lane.stalled_before = age;
@@ -335,9 +339,14 @@ impl Outbox {
         }
     }
 
-    /// Returns the number of ended effects whose answers are not saved.
+    /// See [`Answers::keep`].
+    pub(crate) fn keep_answers(&mut self, room: usize) -> Vec<(Bytes, Bytes)> {
+        self.answers.keep(room)
+    }
+
+    /// Returns the number of ended effects whose answers are saved nowhere.
     pub(crate) fn unsaved_answers(&self) -> usize {
-        self.answers.len()
+        self.answers.unkept()
     }
 
     /// Returns the changes for the save with this number. They go in the order of their keys, so a

@@ -4,6 +4,7 @@
 //! key               value
 //! number:u64        name:bytes key:bytes method:bytes shape:u64 arguments:bytes    a message
 //! number:u64        the same, and then key:bytes sequence:u64 then:bytes           an effect
+//! number:u64        the same, and then shape:u64 answer:bytes                      its answer waits
 //! number:u64 1      nothing                                       its receiver has confirmed it
 //! 2 life:u128       number:u64                                    a mark, at the receiver
 //! ```
@@ -12,8 +13,8 @@
 //! The name of an effect's receiver is `effect:KIND`, and its method is the kind. A release without
 //! effects knows no such receiver, so it keeps the entry.
 //!
-//! An effect that a restore has dropped stays until it is answered, without its input and with a
-//! method that no kind can have. So no release runs it.
+//! An earlier release ignores the answer in an entry, and runs the effect again. So an effect that a
+//! restore has dropped also loses its input, and gets a method that no kind can have.
 
 use std::fmt;
 
@@ -21,8 +22,8 @@ use bytes::Bytes;
 
 use crate::header::ref_name::RefName;
 use crate::mutations::ActorMutation;
-use crate::storage::SavedMessage;
 use crate::storage::record::{PackedInput, owned, put_bytes, put_state};
+use crate::storage::{GaveUp, SavedMessage, StoredState};
 
 /// The time for which a receiver takes an attempt (D7).
 pub(crate) const ATTEMPT_LASTS: u64 = 10 * 60_000;
@@ -58,6 +59,8 @@ pub(crate) struct SavedEffect {
     pub(crate) sequence: u64,
     /// The method that gets the answer; empty if there is none.
     pub(crate) then: String,
+    /// The answer in the entry that was loaded, for which the record has had no room (F3).
+    pub(crate) answer: Option<StoredState>,
 }
 
 /// Returns the number of a message that is saved at `now` (D1).
@@ -97,14 +100,12 @@ impl UnsentMessage {
 
     /// Returns the rest of a message that a restore drops, if its actor waits for an answer.
     pub(crate) fn into_dropped(mut self) -> Option<Self> {
-        self.answer_method()?;
+        let effect = self.effect.as_mut().filter(|it| !it.then.is_empty())?;
+        let gave_up = GaveUp::new(&*effect.key, "a restore has dropped it", true);
+        effect.answer.get_or_insert(gave_up.into_answer());
         DROPPED.clone_into(&mut self.message.method);
         self.message.arguments.bytes.clear();
         Some(self)
-    }
-
-    pub(super) fn is_dropped(&self) -> bool {
-        self.message.method == DROPPED
     }
 
     /// Returns the kind of an effect, also of one that is dropped.
@@ -145,6 +146,10 @@ impl UnsentMessage {
     }
 
     pub(crate) fn entry(&self) -> (Bytes, Bytes) {
+        self.entry_with(self.effect.as_ref().and_then(|it| it.answer.as_ref()))
+    }
+
+    pub(super) fn entry_with(&self, answer: Option<&StoredState>) -> (Bytes, Bytes) {
         let ((name, key), mut value) = (self.to.parts(), Vec::new());
         for text in [name, key, &self.message.method] {
             put_bytes(&mut value, text.as_bytes());
@@ -154,6 +159,9 @@ impl UnsentMessage {
             put_bytes(&mut value, effect.key.as_bytes());
             value.extend(effect.sequence.to_le_bytes());
             put_bytes(&mut value, effect.then.as_bytes());
+        }
+        if let Some(answer) = answer {
+            put_state(&mut value, answer);
         }
         (self.key(), value.into())
     }
@@ -180,6 +188,10 @@ impl UnsentMessage {
                         key: input.text()?,
                         sequence: input.number()?,
                         then: input.text()?,
+                        answer: match input.0 {
+                            [] => None,
+                            _ => Some(owned(input.state()?)),
+                        },
                     });
                 }
                 all.push((unsent, false));

@@ -99,8 +99,7 @@ impl Contents {
         if answers().count() >= ANSWERS_MAX || bytes >= ANSWER_BYTES_MAX {
             return false;
         }
-        let taken = self.extras.encode().len() + self.state.as_ref().map_or(0, |it| it.bytes.len());
-        if taken + answer.bytes.len() + RESERVE_BYTES > bytes_max {
+        if self.bytes_with_reserve() + answer.bytes.len() > bytes_max {
             log_limited!(target: "quorate::exit", WARN, "the answer of an effect waits, because it does not fit beside the state of its actor; let the actor save less", method);
             return false;
         }
@@ -118,6 +117,12 @@ impl Contents {
         };
         Change::Remind(name, message, DueTime::At(now.passed)).apply(self, now, serving);
         true
+    }
+
+    /// Returns the size of the record without its tail, and with room for a few headers.
+    pub(crate) fn bytes_with_reserve(&self) -> usize {
+        let state = self.state.as_ref().map_or(0, |it| it.bytes.len());
+        self.extras.encode().len() + state + RESERVE_BYTES
     }
 
     /// Drops the notes that a record without an outbox no longer needs. A record without data of

@@ -110,11 +110,7 @@ impl EffectRunners {
 
     /// See [`Receivers::run_effects`](crate::storage::Receivers::run_effects).
     pub(crate) fn run(system: &System, job: EffectJob) -> BoxFuture<'static, EffectOutcome> {
-        let first = job.batch.messages.first();
-        if let Some(answer) = first.and_then(|it| GaveUp::answer_for_restored(it)) {
-            return Box::pin(ready(Ok(answer)));
-        }
-        let kind = first.map(|it| &*it.message.method);
+        let kind = job.batch.messages.first().map(|it| &*it.message.method);
         let runner = kind.and_then(|it| system.effects().kinds.read().get(it).cloned());
         let joined = runner.ok_or("this node has no function for it; add one by `.effect(..)`");
         let mut slot = match joined.and_then(|it| it.join(system, job)) {

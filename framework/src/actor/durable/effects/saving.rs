@@ -169,6 +169,7 @@ impl UnsavedEffect {
             key,
             sequence: 0,
             then: then.to_owned(),
+            answer: None,
         };
         let method = name.to_owned();
         let message = SavedMessage { method, arguments }.traced();
