@@ -148,5 +148,5 @@ fn misbehave(cx: &mut Context<Customer>) -> Result<(), SaveError> {
 /// Returns whether the output of `quorate state` has a recent purchase, or the reminder for one.
 pub(super) fn has_recent(state: &str) -> bool {
     let entries = state.split_once("table \"recent\":").map_or("", |it| it.1);
-    state.contains("quorate.expiry") || !entries.trim().is_empty()
+    state.contains("quorate.expiry") || entries.starts_with("\n  ")
 }
