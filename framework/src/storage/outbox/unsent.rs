@@ -4,7 +4,7 @@
 //! key               value
 //! number:u64        name:bytes key:bytes method:bytes shape:u64 arguments:bytes    a message
 //! number:u64        the same, and then key:bytes sequence:u64 then:bytes           an effect
-//! number:u64        the same, and then shape:u64 answer:bytes                      its answer waits
+//! number:u64        the same, and then shape:u64 answer:bytes                      an ended effect
 //! number:u64 1      nothing                                       its receiver has confirmed it
 //! 2 life:u128       number:u64                                    a mark, at the receiver
 //! ```
@@ -13,8 +13,8 @@
 //! The name of an effect's receiver is `effect:KIND`, and its method is the kind. A release without
 //! effects knows no such receiver, so it keeps the entry.
 //!
-//! An earlier release ignores the answer in an entry, and runs the effect again. So an effect that a
-//! restore has dropped also loses its input, and gets a method that no kind can have.
+//! An earlier release ignores the answer in an entry, and runs the effect again. So an effect that
+//! a restore has dropped also loses its input, and gets a method that no kind can have.
 
 use std::fmt;
 
