@@ -18,6 +18,7 @@ use crate::actor::cell::envelope::Item;
 use crate::actor::durable::pipeline::{self, Flushing};
 use crate::actor::refs::held_casts::{HeldCasts, RETRY_PAUSE, is_stopping};
 use crate::actor::refs::raw_ref::{RawRef, To, message_of, method_of};
+use crate::actor::turn::sends;
 use crate::header::current;
 use crate::runtime::inline::{self, budget};
 use crate::runtime::mailbox::MessageNode;
@@ -70,6 +71,7 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
             return Poll::Ready(None);
         };
         let (to, method, timeout) = request.into_parts();
+        sends::note();
         if let Some(flushing) = pipeline::flush() {
             self.0 = State::Waiting(send_after(flushing, to, method, timeout));
             return Poll::Ready(None);

@@ -132,7 +132,6 @@ impl<'a, M: Method> Request<'a, M> {
     /// # Panics
     /// When it has to wait outside of a tokio runtime, or on one without timers.
     pub fn cast_when_room(self) -> CastWhenRoom<'a, M> {
-        sends::note();
         CastWhenRoom::new(self)
     }
 

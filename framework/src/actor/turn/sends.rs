@@ -2,7 +2,7 @@
 //! again after an error that asks for a retry.
 //!
 //! Each request is counted before it leaves, and is taken back if it has surely not been handled.
-//! Outside of such a method, a request pays one look at a thread-local value.
+//! In any other method, a request pays one look at a thread-local value.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -64,7 +64,8 @@ pub(crate) fn uncounted<T>(work: impl FnOnce() -> T) -> T {
 
 #[inline]
 fn is_counted() -> bool {
-    COUNTED.with(|it| it.get().is_some())
+    // Each request looks for its actor anyway, so code outside of actors pays nothing.
+    current::is_set() && COUNTED.with(|it| it.get().is_some())
 }
 
 #[cold]
