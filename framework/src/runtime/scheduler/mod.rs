@@ -44,7 +44,7 @@ use std::sync::{Arc, Weak};
 use std::task::Waker;
 
 use crossbeam_deque::{Injector, Steal, Stealer};
-use tokio::runtime::{self, Handle};
+use tokio::runtime::{self, Handle, RuntimeFlavor};
 
 use self::current_runtime::current_runtime;
 pub(crate) use self::deferred::DeferredQueue;
@@ -115,8 +115,8 @@ impl Scheduler {
         for number in 0..dispatchers {
             runtime.spawn(erased(dispatcher::dispatch(Arc::clone(&scheduler), number)));
         }
-        // With one worker there is no other thread that could take stalled actors.
-        if dispatchers > 1 {
+        // Even a single worker is replaced by another thread, in `block_in_place`.
+        if runtime.runtime_flavor() != RuntimeFlavor::CurrentThread {
             stall_monitor::start(&scheduler, runtime);
         }
         scheduler
