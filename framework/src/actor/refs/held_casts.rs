@@ -5,10 +5,12 @@
 //! monitored since. Any other cast is held. Later casts and calls wait behind it.
 //!
 //! A held cast is given up when its actor is not found in time, but not for a full mailbox.
+//!
+//! The sender of a forwarded call does not wait either, so such a call is held among the casts.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
@@ -25,7 +27,7 @@ use crate::actor::request::{CastError, Refusal};
 use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::lease::fencing::FencingToken;
-use crate::runtime::erased::erased;
+use crate::runtime::erased::{BoxFuture, erased};
 use crate::runtime::lock::Mutex;
 use crate::runtime::panics;
 
@@ -87,7 +89,14 @@ pub(crate) struct HeldCasts<A: Actor> {
     progress: Notify,
     /// A pointer, so that only a program whose refs hold casts compiles their task.
     send_or_hold: SendOrHold<A>,
+    /// A pointer for the same reason.
+    hold_call: HoldCall<A>,
 }
+
+type HoldCall<A> = fn(&Arc<HeldCasts<A>>, &Arc<RedirectTarget<A>>, &mut Option<Sending>);
+
+/// Sends a forwarded call, and does not wait for its reply.
+type Sending = BoxFuture<'static, ()>;
 
 type SendOrHold<A> = fn(
     &Arc<HeldCasts<A>>,
@@ -99,7 +108,7 @@ type SendOrHold<A> = fn(
 
 struct Queue<A: Actor> {
     /// The casts behind the one that the task has.
-    waiting: VecDeque<HeldCast<A>>,
+    waiting: VecDeque<Held<A>>,
     /// The number of casts that were ever held.
     held: u64,
     /// The number of these that were sent or given up.
@@ -110,6 +119,11 @@ struct Queue<A: Actor> {
     /// are refused meanwhile, because a steady sender would keep the queue at its bound for ever.
     congested_at: Option<Instant>,
     monitored: Option<Monitored<A>>,
+}
+
+enum Held<A: Actor> {
+    Cast(HeldCast<A>),
+    Call(Sending, OwnedSemaphorePermit),
 }
 
 struct HeldCast<A: Actor> {
@@ -151,6 +165,7 @@ impl<A: Actor> HeldCasts<A> {
             }),
             progress: Notify::new(),
             send_or_hold: Self::send_or_hold,
+            hold_call: Self::hold_call_if_room,
         }
     }
 
@@ -181,7 +196,7 @@ impl<A: Actor> HeldCasts<A> {
         if self.limits.system.is_shutting_down() {
             return Err(CastError::Gone(message));
         }
-        let mut queue = self.queue.lock();
+        let queue = self.queue.lock();
         let ahead = queue.held - queue.released;
         let Some(room) = self.limits.room(ahead) else {
             return Err(CastError::Overloaded(message));
@@ -197,17 +212,51 @@ impl<A: Actor> HeldCasts<A> {
             held_at: Instant::now(),
             _room: room,
         };
+        self.hold(target, queue, Held::Cast(cast));
+        Ok(())
+    }
+
+    /// Takes a forwarded call, and sends it in its turn. Leaves it if there is no room.
+    pub(crate) fn hold_call(
+        self: &Arc<Self>,
+        target: &Arc<RedirectTarget<A>>,
+        call: &mut Option<Sending>,
+    ) {
+        (self.hold_call)(self, target, call);
+    }
+
+    fn hold_call_if_room(
+        self: &Arc<Self>,
+        target: &Arc<RedirectTarget<A>>,
+        call: &mut Option<Sending>,
+    ) {
+        let queue = self.queue.lock();
+        let ahead = queue.held - queue.released;
+        if ahead < CASTS_MAX as u64
+            && let Some(room) = self.limits.room(ahead)
+            && let Some(call) = call.take()
+        {
+            self.hold(target, queue, Held::Call(call, room));
+        }
+    }
+
+    fn hold(
+        self: &Arc<Self>,
+        target: &Arc<RedirectTarget<A>>,
+        mut queue: MutexGuard<'_, Queue<A>>,
+        held: Held<A>,
+    ) {
+        let is_first = queue.held == queue.released;
         queue.held += 1;
         // Relaxed: only a call that happens after this cast must see it.
         self.has_held.store(true, Ordering::Relaxed);
-        if ahead > 0 {
-            queue.waiting.push_back(cast);
-        } else {
+        if is_first {
             drop(queue);
-            let task = Arc::clone(self).send_all(Arc::clone(target), cast);
+            let task = Arc::clone(self).send_all(Arc::clone(target), held);
             self.limits.system.runtime().spawn(erased(task));
+        } else {
+            queue.waiting.push_back(held);
         }
-        Ok(())
     }
 
     /// Returns whether all casts that were held are sent or given up.
@@ -243,10 +292,20 @@ impl<A: Actor> HeldCasts<A> {
         queue.held == queue.released && is_watched && !queue.is_ending(at)
     }
 
-    async fn send_all(self: Arc<Self>, target: Arc<RedirectTarget<A>>, first: HeldCast<A>) {
+    async fn send_all(self: Arc<Self>, target: Arc<RedirectTarget<A>>, first: Held<A>) {
         let (mut next, mut found) = (Some(first), Found::Nothing);
-        while let Some(cast) = next {
-            if let Err((message, refusal)) = self.send_one(&target, cast, &mut found).await {
+        while let Some(held) = next {
+            let sent = match held {
+                Held::Cast(cast) => self.send_one(&target, cast, &mut found).await,
+                Held::Call(sending, _room) => {
+                    if let Found::Failure(casts) = &mut found {
+                        *casts = casts.saturating_sub(1);
+                    }
+                    sending.await;
+                    Ok(())
+                }
+            };
+            if let Err((message, refusal)) = sent {
                 let envelope = A::from_message(message);
                 refuse::<A>(
                     Item::Message {
@@ -329,7 +388,7 @@ impl<A: Actor> HeldCasts<A> {
 
 impl<A: Actor> Queue<A> {
     /// Notes that the task is done with its cast, and returns the next one.
-    fn release(&mut self) -> Option<HeldCast<A>> {
+    fn release(&mut self) -> Option<Held<A>> {
         self.released += 1;
         if self.waiting.is_empty() {
             self.waiting.shrink_to_fit();

@@ -55,7 +55,7 @@ pub(crate) struct RedirectTarget<A: Actor> {
     /// See [`Redirector::share_retries`].
     retries: OnceLock<Arc<RetryBudget>>,
     /// A pointer, so that only a program that makes such a ref compiles the wait.
-    locating: fn(Arc<Self>, u64, Instant) -> Locating<A>,
+    locating: fn(Arc<Self>, u64, Instant, bool) -> Locating<A>,
 }
 
 type Locate<A> = Arc<dyn Fn(Redirector<A>) + Send + Sync>;

@@ -1,14 +1,28 @@
 //! Forwarding a call: another actor answers a reply port that this one holds.
+//!
+//! The sender does not wait, so the call is sent like a cast: at once, or in its turn among the
+//! casts that a gate or a redirected ref holds. Only the wait for the reply is a task of its own.
 
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, Waker};
+
+use tokio::runtime::Handle;
+use tokio::task::coop::unconstrained;
 use tokio::time::Instant;
 
-use super::{Failure, Method, Request};
+use super::delayed::lane::LanePlace;
+use super::queued::Queued;
+use super::{CallError, Failure, Method, Request, call};
 use crate::actor::Actor;
 use crate::actor::durable::pipeline;
+use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::request::reply::{Port, ReplyPort};
 use crate::actor::turn::sends;
-use crate::header::current;
-use crate::runtime::erased::erased;
+use crate::header::{current, panics};
+use crate::runtime::erased::{BoxFuture, erased};
 
 impl<M: Method> Request<'_, M> {
     /// Makes this call for the caller that waits at `reply`, and sends the reply there.
@@ -17,7 +31,9 @@ impl<M: Method> Request<'_, M> {
     /// [`CallError::NoReply`](crate::CallError::NoReply), and the error is an event (target
     /// `quorate::forward`). For the port of a cast, the message is cast.
     ///
-    /// The actor that forwards does not wait: the call is a task of its own.
+    /// The actor that forwards does not wait, and the call keeps its order among that actor's other
+    /// messages. It takes its place at once, even in a full mailbox, unless 65,536 messages wait
+    /// for room there.
     ///
     /// # Panics
     /// Outside of a tokio runtime.
@@ -57,32 +73,139 @@ impl<M: Method> Request<'_, M> {
     pub fn forward(self, mut reply: ReplyPort<M::Reply>) {
         let Some(deadline) = Port::deadline(&reply) else {
             if let Err(error) = self.cast() {
-                failed::<M>(&error);
+                failed(<M::Actor as Actor>::NAME, M::NAME, &error);
             }
             return;
         };
         sends::note();
-        let (to, method) = (self.to.clone(), self.method);
-        let (sender, permission) = (current::get(), pipeline::permission_to_send(&to));
-        tokio::spawn(erased(async move {
+        let (to, method, permission) = (self.to.clone(), self.method, pipeline::permission());
+        let progress = Arc::new(Progress::default());
+        let shared = Arc::clone(&progress);
+        let call = async move {
             if let Err(error) = permission.await {
                 return reply.answer_failure(Failure::Lost(error));
             }
             let timeout = deadline.saturating_duration_since(Instant::now());
-            let call = Request::new(&to, method).timeout(timeout).into_future();
-            let result = match &sender {
-                Some(sender) => sender.scope_beside(call).await,
-                None => call.await,
-            };
-            match result {
+            let mut call = Queued::forwarded(&to, method, timeout);
+            let result = poll_fn(|task| {
+                if shared.has_no_room.load(Ordering::Relaxed) {
+                    return Poll::Ready(Err(CallError::Overloaded));
+                }
+                let polled = call.poll(task);
+                shared.is_sent.store(call.is_sent(), Ordering::Relaxed);
+                polled
+            });
+            match result.await.map_err(call::failed::<M>) {
                 Ok(answer) => reply.send(answer),
-                Err(error) => failed::<M>(&error),
+                Err(error) => failed(<M::Actor as Actor>::NAME, M::NAME, &error),
             }
-        }));
+        };
+        Sending::new(erased(call), progress).begin(self.to);
     }
 }
 
-fn failed<M: Method>(error: &dyn std::error::Error) {
-    let (actor, method) = (<M::Actor as Actor>::NAME, M::NAME);
+/// The flags of one call, whose future is polled by one task at a time. They guard no other memory.
+#[derive(Default)]
+struct Progress {
+    is_sent: AtomicBool,
+    /// Set if the call cannot be held, and must fail because it would lose its order.
+    has_no_room: AtomicBool,
+}
+
+/// Polls a call until it is sent. The drop leaves the rest to a task, which answers the caller.
+struct Sending {
+    call: Option<BoxFuture<'static, ()>>,
+    progress: Arc<Progress>,
+    runtime: Handle,
+}
+
+impl Sending {
+    fn new(call: BoxFuture<'static, ()>, progress: Arc<Progress>) -> Self {
+        let call = match current::get() {
+            Some(sender) => erased(async move { sender.scope_beside(call).await }),
+            None => call,
+        };
+        Self {
+            call: Some(call),
+            progress,
+            runtime: Handle::current(),
+        }
+    }
+
+    fn begin<A: Actor>(self, to: &RawRef<A>) {
+        if current::is_pipelined() {
+            let released = to.clone();
+            pipeline::hold_as_cast(to, erased(async move { self.send(&released) }));
+        } else {
+            self.send(to);
+        }
+    }
+
+    fn send<A: Actor>(mut self, to: &RawRef<A>) {
+        let To::Redirected(target) = &to.to else {
+            let _ = poll_now(&mut self);
+            return;
+        };
+        let Some(casts) = target.held_casts.get() else {
+            return self.send_in_lane(LanePlace::join(to, Instant::now()));
+        };
+        if casts.is_empty() && poll_now(&mut self).is_ready() {
+            return;
+        }
+        let progress = Arc::clone(&self.progress);
+        let mut call = Some(erased(self));
+        casts.hold_call(target, &mut call);
+        if call.is_some() {
+            progress.has_no_room.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Sends the call through a ref that holds no casts, behind the calls that wait for a location.
+    fn send_in_lane(self, mut place: LanePlace) {
+        let runtime = self.runtime.clone();
+        let mut sending = erased(async move {
+            if place.until_first().await {
+                self.await;
+            } else {
+                self.progress.has_no_room.store(true, Ordering::Relaxed);
+            }
+        });
+        if poll_now(&mut sending).is_pending() {
+            runtime.spawn(sending);
+        }
+    }
+}
+
+impl Future for Sending {
+    type Output = ();
+
+    fn poll(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<()> {
+        let Some(call) = &mut self.call else {
+            return Poll::Ready(());
+        };
+        // A panic of a hand-written encoder loses its own call, and must not stop a queue of casts.
+        if panics::poll_caught(pin!(unconstrained(call)), task).is_ready() {
+            self.call = None;
+        } else if !self.progress.is_sent.load(Ordering::Relaxed) {
+            return Poll::Pending;
+        }
+        Poll::Ready(())
+    }
+}
+
+impl Drop for Sending {
+    fn drop(&mut self) {
+        if let Some(call) = self.call.take() {
+            self.runtime.spawn(call);
+        }
+    }
+}
+
+/// Polls without a waker. The task that takes the future over polls it again with its own.
+fn poll_now(future: &mut (dyn Future<Output = ()> + Unpin)) -> Poll<()> {
+    Pin::new(future).poll(&mut Context::from_waker(Waker::noop()))
+}
+
+fn failed(actor: &str, method: &str, error: &dyn std::error::Error) {
     tracing::warn!(target: "quorate::forward", actor, method, %error, "a forwarded message failed");
 }

@@ -47,6 +47,18 @@ impl<T, O: HasMailbox<T>> Permit<T, O> {
         }
     }
 
+    /// Returns a permit at once, whose room is counted when its turn in the queue comes. So the
+    /// message keeps its order, and takes no room from a sender that has waited longer. `None` if
+    /// `waiting_max` senders wait.
+    pub(crate) fn ahead_of_room(owner: O, waiting_max: usize) -> Option<Self> {
+        let mailbox = owner.mailbox();
+        if mailbox.waiting() >= waiting_max {
+            return None;
+        }
+        mailbox.acquire_or_wait(Waker::noop(), VecDeque::push_back);
+        Some(Self::new(owner))
+    }
+
     /// Sends a message. Never fails.
     pub(crate) fn send(mut self, message: MessageNode<T>) -> (O, Schedule) {
         let owner = self.owner.take().expect("a permit is used once");

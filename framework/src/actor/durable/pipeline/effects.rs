@@ -63,16 +63,20 @@ pub(crate) fn permission() -> impl Future<Output = Result<(), CallError>> + Send
     }
 }
 
+/// Holds `sending` behind the earlier casts to `to`, if the caller is a pipelined method.
+pub(crate) fn hold_as_cast<A: Actor>(to: &RawRef<A>, sending: Sending) {
+    if let Some(pipeline) = running() {
+        pipeline.hold(GatedEffect::Cast(CastTarget::of(to), sending), false);
+    }
+}
+
 /// As [`permission`], for a task that sends to `to`, and must not overtake earlier casts.
 pub(crate) fn permission_to_send<A: Actor>(
     to: &RawRef<A>,
 ) -> impl Future<Output = Result<(), CallError>> + Send + use<A> {
-    let turn = running().map(|pipeline| {
+    let turn = running().map(|_| {
         let (ahead, passed) = oneshot::channel::<()>();
-        pipeline.hold(
-            GatedEffect::Cast(CastTarget::of(to), Box::pin(async { drop(ahead) })),
-            false,
-        );
+        hold_as_cast(to, Box::pin(async { drop(ahead) }));
         passed
     });
     let permission = permission();

@@ -26,7 +26,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 pub(crate) use self::casts::{hold_cast, hold_message};
-pub(crate) use self::effects::{GatedEffect, permission, permission_to_send};
+pub(crate) use self::effects::{GatedEffect, hold_as_cast, permission, permission_to_send};
 use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::GateWriter;

@@ -71,14 +71,30 @@ impl<A: Actor> RedirectTarget<A> {
         self.next(after, call).await
     }
 
-    /// Returns [`next_for_call`](Self::next_for_call) in a box.
-    pub(crate) fn locating(self: &Arc<Self>, after: u64, deadline: Instant) -> Locating<A> {
-        (self.locating)(Arc::clone(self), after, deadline)
+    /// Returns [`next_for_call`](Self::next_for_call) in a box. A call that `is_forwarded` has a
+    /// place among the held casts, and does not wait for them again.
+    pub(crate) fn locating(
+        self: &Arc<Self>,
+        after: u64,
+        deadline: Instant,
+        is_forwarded: bool,
+    ) -> Locating<A> {
+        (self.locating)(Arc::clone(self), after, deadline, is_forwarded)
     }
 
-    pub(super) fn boxed_wait(self: Arc<Self>, after: u64, deadline: Instant) -> Locating<A> {
+    pub(super) fn boxed_wait(
+        self: Arc<Self>,
+        after: u64,
+        deadline: Instant,
+        is_forwarded: bool,
+    ) -> Locating<A> {
         Box::pin(async move {
-            let located = self.next_for_call(after, Waiter::of_call(deadline)).await;
+            let call = Waiter::of_call(deadline);
+            let located = if is_forwarded {
+                self.next(after, call).await
+            } else {
+                self.next_for_call(after, call).await
+            };
             match located.into_found() {
                 Ok((at, version)) => Ok((Some(at), version)),
                 Err(refusal) => Err(error_of(refusal)),

@@ -41,7 +41,7 @@ struct Lane {
 }
 
 /// The place of a cast in its lane. Dropping it lets the next cast move up.
-pub(super) struct LanePlace {
+pub(crate) struct LanePlace {
     lane: u64,
     order: Order,
     is_due: bool,
@@ -50,7 +50,7 @@ pub(super) struct LanePlace {
 impl LanePlace {
     /// Adds a cast of the running actor. Code outside of actors is one sender for each runtime, as
     /// runtimes may have different clocks.
-    pub(super) fn join<A: Actor>(to: &RawRef<A>, due: Instant) -> Self {
+    pub(crate) fn join<A: Actor>(to: &RawRef<A>, due: Instant) -> Self {
         let pair = (Handle::current().id(), current::id(), to);
         let key = BuildHasherDefault::<DefaultHasher>::new().hash_one(pair);
         let mut lanes = lanes(key);
@@ -67,7 +67,7 @@ impl LanePlace {
 
     /// Waits until this cast, which is due, is the first of its lane. Returns false at once if the
     /// lane is full.
-    pub(super) async fn until_first(&mut self) -> bool {
+    pub(crate) async fn until_first(&mut self) -> bool {
         poll_fn(|cx| {
             let mut lanes = lanes(self.lane);
             let lane = lanes.entry(self.lane).or_default();

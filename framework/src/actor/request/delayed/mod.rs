@@ -10,7 +10,7 @@
 //!      +--> Cancelled
 //! ```
 
-mod lane;
+pub(super) mod lane;
 
 use std::fmt;
 use std::future::poll_fn;

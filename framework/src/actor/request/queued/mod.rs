@@ -61,6 +61,17 @@ impl<'a, M: Method> Queued<'a, M> {
         }
     }
 
+    /// Begins a call that is forwarded.
+    pub(super) fn forwarded(to: &'a RawRef<M::Actor>, method: M, timeout: Duration) -> Self {
+        let mut call = Self::new(to, method, timeout);
+        call.route.is_forwarded = true;
+        call
+    }
+
+    pub(super) fn is_sent(&self) -> bool {
+        self.route.is_sent()
+    }
+
     /// Begins a call of a pipelined method.
     #[cold]
     pub(super) fn after(

@@ -25,6 +25,9 @@ use crate::metrics;
 use crate::runtime::mailbox::{MessageNode, Permit};
 use crate::runtime::oneshot;
 
+/// A forwarded call fails if so many messages wait for room in a mailbox.
+const FORWARDS_WAITING_MAX: usize = 65_536;
+
 /// The way of a call to its actor, without the types of arguments and reply.
 pub(super) struct CallRoute<'a, A: Actor> {
     pub(super) to: &'a RawRef<A>,
@@ -34,6 +37,8 @@ pub(super) struct CallRoute<'a, A: Actor> {
     target: Option<RawRef<A>>,
     state: RouteState<A>,
     pub(super) wait: CallWait,
+    /// A forwarded call does not wait for room, as later messages of its sender would overtake it.
+    pub(super) is_forwarded: bool,
 }
 
 pub(super) enum RouteState<A: Actor> {
@@ -101,6 +106,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
             target: None,
             state,
             wait: CallWait::until(deadline),
+            is_forwarded: false,
         }
     }
 
@@ -207,7 +213,13 @@ impl<'a, A: Actor> CallRoute<'a, A> {
     fn wait_or_refuse(&mut self, no_room: NoRoom) -> Need<A> {
         if let (NoRoom::Full, To::Local(cell)) = (no_room, &self.location().to) {
             metrics::found_full(A::NAME);
-            return self.next(RouteState::Room(cell.reserve()));
+            if !self.is_forwarded {
+                return self.next(RouteState::Room(cell.reserve()));
+            }
+            return match Permit::ahead_of_room(Arc::clone(cell), FORWARDS_WAITING_MAX) {
+                Some(permit) => self.next(RouteState::Granted(permit)),
+                None => Need::error(CallError::Full),
+            };
         }
         self.refused(Failure::Refused(Refusal::Gone))
     }
@@ -272,7 +284,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
     }
 
     fn locate(&mut self, target: &Arc<RedirectTarget<A>>) -> Need<A> {
-        let locating = target.locating(self.version, self.wait.deadline);
+        let locating = target.locating(self.version, self.wait.deadline, self.is_forwarded);
         self.next(RouteState::Locating(locating))
     }
 
