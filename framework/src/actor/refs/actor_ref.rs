@@ -16,6 +16,7 @@ use super::raw_ref::{RawRef, To};
 use super::redirect::{RedirectTarget, Redirector};
 use crate::actor::context::Context;
 use crate::actor::request::CastError;
+use crate::actor::request::cast::log_if_full;
 use crate::actor::{Actor, ActorHandle};
 use crate::header::exit::ExitReason;
 use crate::header::link::ExitError;
@@ -150,7 +151,8 @@ impl<A: Actor> ActorRef<A> {
     /// Those of [`Request::cast`](crate::Request::cast). [`CastError::Unencodable`] when the actor
     /// is on another node.
     pub fn send(this: &Self, message: A::Message) -> Result<(), CastError<A::Message>> {
-        Self::raw(this).send_message(message)
+        let sent = Self::raw(this).send_message(message);
+        sent.inspect_err(|error| log_if_full(error, A::NAME, None))
     }
 
     /// Returns whether the actor has ended and is not restarted. False for an actor on another

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::node_link::Reservation;
@@ -21,6 +22,7 @@ use crate::actor::refs::raw_ref::{RawRef, To, message_of, method_of};
 use crate::actor::turn::sends;
 use crate::header::current;
 use crate::runtime::inline::{self, budget};
+use crate::runtime::log_limiter::LogLimiter;
 use crate::runtime::mailbox::MessageNode;
 use crate::runtime::memory::pooled_future::PooledFuture;
 
@@ -38,6 +40,26 @@ pub(crate) fn cast_now<M: Method>(
     message: <M::Actor as Actor>::Message,
 ) -> CastResult<M::Actor> {
     to.cast(method_of::<M>(message))
+}
+
+/// Logs a cast that was refused for lack of room.
+#[cold]
+pub(crate) fn log_if_full<T>(error: &CastError<T>, actor: &str, method: Option<&str>) {
+    if matches!(error, CastError::Full(_) | CastError::Overloaded(_)) {
+        log_full(actor, method);
+    }
+}
+
+fn log_full(actor: &str, method: Option<&str>) {
+    static LIMITER: LogLimiter = LogLimiter::new();
+    if tracing::enabled!(target: "quorate::cast", tracing::Level::WARN)
+        && let Some(last_10s) = LIMITER.count()
+    {
+        tracing::warn!(
+            target: "quorate::cast", last_10s, actor, method,
+            "a cast was refused, because there is no room for it; wait with `cast_when_room` or a call, feed the actor with `cx.attach`, or raise its `mailbox`"
+        );
+    }
 }
 
 /// The future of [`Request::cast_when_room`].
@@ -94,7 +116,9 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
         };
         let sent = ready!(waiting.as_mut().poll(cx));
         self.0 = State::Done;
-        Poll::Ready(sent)
+        Poll::Ready(
+            sent.inspect_err(|it| log_if_full(it, <M::Actor as Actor>::NAME, Some(M::NAME))),
+        )
     }
 }
 
@@ -153,6 +177,12 @@ async fn send_when_room<A: Actor>(
     loop {
         let located = to.located();
         if let (To::Local(cell), CastError::Full(_), None) = (&located.to, &error, held_by(to)) {
+            if current::is(cell.header.id) {
+                // A handler that waits gives back the room of the messages that were handled. No
+                // more room comes before its end.
+                yield_now().await;
+                return cast(to, error.into_message());
+            }
             let can_hold = matches!(&to.to, To::Redirected(it) if it.held_casts.get().is_some());
             let message = error.into_message();
             error = match send_local(&located, cell, message, deadline, can_hold).await {

@@ -104,11 +104,15 @@ impl<'a, M: Method> Request<'a, M> {
     /// Another node [keeps further casts](crate::remote#full-mailboxes) before it says so. A
     /// message that was sent may still be lost, when the actor ends or the connection to its node
     /// is lost.
+    ///
+    /// A cast that finds no room is also logged as a warning (target `quorate::cast`), because it
+    /// is easy to ignore this result.
     pub fn cast(self) -> Result<(), CastError<<M::Actor as Actor>::Message>> {
         sends::note();
-        self.to
-            .cast(self.method)
-            .inspect_err(|_| sends::take_back())
+        self.to.cast(self.method).inspect_err(|error| {
+            sends::take_back();
+            cast::log_if_full(error, <M::Actor as Actor>::NAME, Some(M::NAME));
+        })
     }
 
     /// Sends the message like [`cast`](Self::cast), and waits while the actor's mailbox is full, or
@@ -123,7 +127,9 @@ impl<'a, M: Method> Request<'a, M> {
     ///
     /// # Errors
     /// Those of `cast`. [`CastError::Full`] and [`CastError::Overloaded`] mean that there was no
-    /// room within the timeout. The cast does not wait for a singleton that moves.
+    /// room within the timeout. The cast does not wait for a singleton that moves, and a handler
+    /// does not wait for its own mailbox, which only its end would empty. To feed an actor from a
+    /// stream, use [`cx.attach`](crate::Context::attach), which waits without a timeout.
     ///
     /// # Cancel safety
     /// When this is dropped while it waits, nothing was sent, and the next sender in the queue
