@@ -57,6 +57,11 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
         let function = quote_spanned!(ident.span()=> ::quorate::__private::expect_actor::<#ident>);
         quote!(#(#cfgs)* const _: fn() = #function;)
     });
+    let says_permanent = (policy.is_permanent()).then(|| {
+        quote!(
+            const SAYS_PERMANENT: bool = true;
+        )
+    });
     let constant = field.as_ref().map(SavedField::constant);
     let impls = field.map(|field| {
         let impls = field.impls(ident, &target.generics);
@@ -75,6 +80,7 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
             #ident #arguments: for<'__any> ::quorate::__private::ActorMovesBetweenThreads<'__any>,
         {
             const POLICY: ::quorate::Policy = ::quorate::Policy { #(#names: #values,)* ..::quorate::Policy::DEFAULT };
+            #says_permanent
             #constant
         }
 

@@ -123,7 +123,13 @@ fn add(child: &Child) -> TokenStream {
                 .iter()
                 .map(|_| (format_ident!("significant"), quote!(true))),
         )
-        .map(|(field, value)| quote!(::quorate::Spec::policy_mut(&mut __spec).#field = #value;));
+        .map(|(field, value)| {
+            if field == "restart" {
+                quote!(::quorate::Spec::choose_restart(&mut __spec, #value);)
+            } else {
+                quote!(::quorate::Spec::policy_mut(&mut __spec).#field = #value;)
+            }
+        });
     let max_children = child
         .max_children
         .iter()

@@ -14,6 +14,7 @@ use super::start_error::StartError;
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::incarnation::{Exit, Incarnation};
+use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, Policy, SharedPolicy};
 use crate::header::signals::Signal;
@@ -54,6 +55,11 @@ pub(crate) trait Child: Send + Sync + 'static {
     /// Begins an incarnation that starts at its first message. A child without messages starts now.
     fn start_dormant(self: Arc<Self>, report: Report) {
         self.start(report);
+    }
+
+    /// Returns the system of an actor that is permanent only by default.
+    fn system_if_restart_is_default(&self) -> Option<&System> {
+        None
     }
 
     /// Notes that no incarnation follows for now: messages are answered `Gone`.
@@ -319,6 +325,10 @@ impl<A: Actor> Child for ActorCell<A> {
 
     fn mailbox(&self) -> Option<(usize, usize)> {
         Some(self.mailbox().filled())
+    }
+
+    fn system_if_restart_is_default(&self) -> Option<&System> {
+        (!A::IS_RESTART_CHOSEN).then_some(self.system())
     }
 
     fn close(&self) {

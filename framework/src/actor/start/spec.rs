@@ -1,13 +1,15 @@
 //! Child specs: how an actor starts, at first and at every restart, and by which policy.
 
+mod custom;
 mod keyed;
+mod value;
 
-use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::custom::Custom;
 use super::child::Child;
 use super::start_error::StartError;
 use super::start_fn::StartFn;
@@ -92,19 +94,6 @@ pub struct ChildSpec<A: Actor> {
     mailbox: usize,
     /// Settings that differ from those of the actor's type. Most specs have none.
     custom: Option<Box<Custom>>,
-}
-
-#[derive(Clone)]
-struct Custom {
-    policy: Policy,
-    name: Option<&'static str>,
-    /// Registers the cell. A pointer, so that only an actor with a name compiles its endpoint.
-    register: fn(&System, &'static str, &dyn Any) -> bool,
-    lease: Option<Lease>,
-    ref_name: Option<RefName>,
-    lifetime: Option<Duration>,
-    may_be_evicted: bool,
-    view: Option<StateView>,
 }
 
 impl<A: Actor> ChildSpec<A> {
@@ -272,18 +261,7 @@ impl<A: Actor> ChildSpec<A> {
 
     fn custom(&mut self) -> &mut Custom {
         let policy = self.policy_of_type();
-        self.custom.get_or_insert_with(|| {
-            Box::new(Custom {
-                policy,
-                name: None,
-                register: |_, _, _| false,
-                lease: None,
-                ref_name: None,
-                lifetime: None,
-                may_be_evicted: true,
-                view: None,
-            })
-        })
+        self.custom.get_or_insert_with(|| Custom::new(policy))
     }
 
     /// Registers the actor under this name, which must be free in its system.
@@ -298,7 +276,7 @@ impl<A: Actor> ChildSpec<A> {
 
     /// Sets which ends are followed by a restart.
     pub fn restart(mut self, restart: Restart) -> Self {
-        self.policy_mut().restart = restart;
+        self.choose_restart(restart);
         self
     }
 
@@ -395,7 +373,8 @@ impl<A: Actor> fmt::Debug for ChildSpec<A> {
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a child spec",
     label = "not a child spec",
-    note = "a supervisor makes the actor itself, again at each restart: write `Type::spec(..)` or `Type::spec_with(|| ..)`"
+    note = "a supervisor makes the actor itself, again at each restart: write `Type::spec(..)` or `Type::spec_with(|| ..)`",
+    note = "to start a value that exists only once, and so is never restarted, write `ChildSpec::from_value(..)`"
 )]
 pub trait Spec: Send + Sized {
     /// The actor or supervisor that the spec starts.
@@ -407,6 +386,12 @@ pub trait Spec: Send + Sized {
     /// The policy, for settings that a supervisor makes for its child.
     #[doc(hidden)]
     fn policy_mut(&mut self) -> &mut Policy;
+
+    /// Sets the restart type, which the program has written out.
+    #[doc(hidden)]
+    fn choose_restart(&mut self, restart: Restart) {
+        self.policy_mut().restart = restart;
+    }
 
     /// Sets the restart limit, if this is the spec of a supervisor.
     #[doc(hidden)]
@@ -457,6 +442,11 @@ impl<A: Actor> Spec for ChildSpec<A> {
         &mut self.custom().policy
     }
 
+    fn choose_restart(&mut self, restart: Restart) {
+        let custom = self.custom();
+        (custom.policy.restart, custom.is_restart_chosen) = (restart, true);
+    }
+
     #[inline]
     fn build(self, system: &System, id: Option<&str>) -> Result<Built<A>, StartError> {
         let custom = self.custom.as_deref();
@@ -469,13 +459,8 @@ impl<A: Actor> Spec for ChildSpec<A> {
         let mailbox = policy.map_or(self.mailbox, |policy| policy.mailbox);
         let starts_at_once = matches!(self.start, StartFn::Sync(_));
         let cell = ActorCell::new(header, system, mailbox, policy, Some(self.start));
-        if let Some(name) = custom.and_then(|custom| custom.ref_name.as_ref()) {
-            cell.header.set_ref_name(name);
-        }
-        if let (Some(name), Some(custom)) = (name, custom)
-            && !(custom.register)(system, name, &cell)
-        {
-            return Err(StartError::NameTaken(name));
+        if let Some(custom) = custom {
+            custom.apply(system, &cell.header, &cell)?;
         }
         let child = Arc::clone(&cell) as _;
         Ok(Built {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::{ChildEntry, Deferred, Driver};
 use crate::actor::start::child::{ReportTo, StuckActor};
+use crate::actor::start::default_restart;
 use crate::header::exit::log_failure;
 use crate::header::policy::Shutdown;
 use crate::header::signals::Signal;
@@ -24,6 +25,7 @@ impl Driver {
                     {
                         metrics::restarted(entry.child.header().type_name());
                         log_restart(entry);
+                        default_restart::warn_if_stopped(&*entry.child);
                     }
                     Arc::clone(&entry.child).start(self.report_to.clone().into_report(key));
                 }

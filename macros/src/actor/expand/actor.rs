@@ -36,7 +36,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         .messages
         .iter()
         .map(|message| message.ident.unraw().to_string());
-    let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>::POLICY);
+    let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>);
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
     let (pipelined, renamed) = (pipelined(actor), renamed(actor));
     let state = super::start::state_constants(actor);
@@ -53,7 +53,8 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             type Handle = #handle;
             const NAME: &'static str = #name;
             const WIRE: ::core::option::Option<::quorate::__private::ActorWire<Self>> = #wire;
-            const POLICY: ::quorate::Policy = #policy;
+            const POLICY: ::quorate::Policy = #policy::POLICY;
+            const IS_RESTART_CHOSEN: bool = #policy::SAYS_PERMANENT;
             const METHODS: &'static [&'static str] = &[#(#names),*];
             #state
             #renamed
