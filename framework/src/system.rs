@@ -7,15 +7,20 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 use crate::actor::Actor;
+use crate::actor::cell::envelope::Item;
 use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::To;
 use crate::actor::system::System;
 use crate::error::Error;
-use crate::header::panics;
+use crate::header::exit::ExitReason;
+use crate::header::link::{ExitSignal, Via};
 use crate::header::signals::Signal;
-use crate::id::{NodeId, random};
+use crate::header::{HeaderRef, current, panics};
+use crate::id::{ActorId, NodeId, random};
 use crate::message::schema::SchemaFile;
 use crate::metrics;
 use crate::remote::node_table::NodeTable;
+use crate::runtime::erased::erased;
 use crate::runtime::inline::{self, InlinePolicy};
 use crate::supervision::root::Root;
 use crate::supervision::tree::Tree;
@@ -112,7 +117,8 @@ impl System {
     }
 
     /// Stops an actor or supervisor that [`spawn`](Self::spawn) has started, within its shutdown
-    /// timeout. Waits until it has ended and its name is free.
+    /// timeout. Waits until it has ended and its name is free. The messages in its mailbox are not
+    /// handled; [`drain`](Self::drain) handles them first.
     ///
     /// Returns false when the actor is stuck: it was killed, but its handler does not yield and
     /// still runs. Returns true at once for any other ref.
@@ -123,15 +129,74 @@ impl System {
     /// # Cancel safety
     /// When this future is dropped after its first poll, the actor is stopped nevertheless.
     pub async fn terminate<A: Actor>(&self, actor: &ActorRef<A>) -> bool {
-        let Some(header) = ActorRef::raw(actor).local_header() else {
-            return true;
-        };
+        match ActorRef::raw(actor).local_header() {
+            Some(header) => self.terminate_header(header).await,
+            None => true,
+        }
+    }
+
+    async fn terminate_header(&self, header: HeaderRef) -> bool {
         let (done, ended) = oneshot::channel();
         Root::of(self).terminate(header, done);
         !matches!(
             ended.await,
             Ok(Err(ChildError::Stuck | ChildError::SelfWait))
         )
+    }
+
+    /// Lets an actor handle every message that it has accepted, and then ends it as
+    /// [`terminate`](Self::terminate) does. Later messages may be lost.
+    ///
+    /// There is no deadline. For one, wrap this in a timeout, and call `terminate` after it.
+    ///
+    /// Returns false if some messages may not have been handled, or if the actor is stuck:
+    ///
+    /// - The actor has ended earlier. If it was restarted, it is terminated nevertheless.
+    /// - The ref is not that of an actor which [`spawn`](Self::spawn) or
+    ///   [`spawn_child`](crate::Context::spawn_child) has started. Nothing happens to a supervisor
+    ///   or to its children, and a warning is logged.
+    /// - A handler of the actor itself has called this, and cannot wait. The actor is drained
+    ///   after that handler.
+    ///
+    /// # Cancel safety
+    /// When this future is dropped before the messages are handled, the actor runs on.
+    pub async fn drain<A: Actor>(&self, actor: &ActorRef<A>) -> bool {
+        let raw = ActorRef::raw(actor);
+        let cell = match &raw.to {
+            To::Local(cell) if cell.header.is_gone() || !raw.may_reach(cell) => return false,
+            To::Local(cell)
+                if cell.children().is_none() && Root::of(self).has_child(&cell.header) =>
+            {
+                cell
+            }
+            _ => {
+                tracing::warn!(
+                    target: "quorate::supervision", actor = A::NAME,
+                    "nothing was drained: `drain` ends only an actor that this system has spawned, and no supervisor or child of one"
+                );
+                return false;
+            }
+        };
+        let (reached, is_reached) = oneshot::channel();
+        cell.send_beyond(Item::Exit(Box::new(ExitSignal {
+            via: Via::Drain(reached),
+            actor: ActorId::OUTSIDE,
+            reason: ExitReason::Shutdown,
+        })));
+        self.terminate_after(is_reached, cell.header_ref()).await
+    }
+
+    async fn terminate_after(&self, mark: oneshot::Receiver<()>, actor: HeaderRef) -> bool {
+        let (system, is_own_turn) = (self.clone(), current::is(actor.id));
+        let draining = async move {
+            let is_drained = mark.await.is_ok();
+            system.terminate_header(actor).await && is_drained
+        };
+        if is_own_turn {
+            self.runtime().spawn(erased(draining));
+            return false;
+        }
+        draining.await
     }
 
     /// As [`terminate`](Self::terminate), for an actor whose lease has expired.

@@ -16,6 +16,8 @@ use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard, Weak};
 
+use tokio::sync::oneshot;
+
 use crate::header::Header;
 use crate::header::exit::ExitReason;
 use crate::id::ActorId;
@@ -113,7 +115,7 @@ impl LinkId {
 }
 
 /// An exit signal in a mailbox.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) struct ExitSignal {
     pub(crate) via: Via,
     pub(crate) actor: ActorId,
@@ -121,12 +123,14 @@ pub(crate) struct ExitSignal {
 }
 
 /// The incarnation that an exit signal is for.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(crate) enum Via {
     /// The incarnation that has this link.
     Link(LinkId),
     /// The incarnation with this number. The signal was sent without a link.
     Incarnation(u64),
+    /// None. The signal only tells a [drain](crate::System::drain) that its turn has come.
+    Drain(oneshot::Sender<()>),
 }
 
 /// The cell of a linked actor, without its type.

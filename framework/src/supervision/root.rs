@@ -139,13 +139,13 @@ impl Root {
     /// Returns the actor whose turn this is, if that actor is below this root.
     pub(crate) fn current_actor(&self) -> Option<HeaderRef> {
         let lineage = current::lineage();
-        let topmost = lineage.last()?;
-        self.guarded
-            .lock()
-            .driver
-            .as_ref()?
-            .find_by_header(topmost)?;
-        lineage.into_iter().next()
+        let is_below = self.has_child(lineage.last()?);
+        lineage.into_iter().next().filter(|_| is_below)
+    }
+
+    pub(crate) fn has_child(&self, child: &Header) -> bool {
+        let driver = &self.guarded.lock().driver;
+        (driver.as_ref()).is_some_and(|it| it.find_by_header(child).is_some())
     }
 
     /// Lists the children in start order.
