@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::actor::context::TooManyTasks;
 use crate::actor::durable::{InvalidPosition, ReadError};
 use crate::actor::request::{CallError, CastError, HandlerError};
 use crate::actor::start::start_error::StartError;
@@ -39,6 +40,8 @@ pub enum Error {
     Stream(StreamError),
     /// A subscription has ended.
     Subscription(SubscriptionError),
+    /// A task, a pipe or an attachment was not started.
+    TooManyTasks,
 }
 
 impl fmt::Display for Error {
@@ -50,6 +53,7 @@ impl fmt::Display for Error {
             Self::Read(error) => error.fmt(f),
             Self::Stream(error) => error.fmt(f),
             Self::Subscription(error) => error.fmt(f),
+            Self::TooManyTasks => TooManyTasks.fmt(f),
             Self::Cast(text) => f.write_str(text),
             Self::Remote(text) => write!(f, "{}", PrivateText(text)),
             Self::SelfWait => f.write_str(
@@ -75,7 +79,11 @@ impl std::error::Error for Error {
             Self::Read(error) => Some(error),
             Self::Stream(error) => Some(error),
             Self::Subscription(error) => Some(error),
-            Self::Cast(_) | Self::Remote(_) | Self::Stuck(_) | Self::SelfWait => None,
+            Self::Cast(_)
+            | Self::Remote(_)
+            | Self::Stuck(_)
+            | Self::SelfWait
+            | Self::TooManyTasks => None,
         }
     }
 }
@@ -113,6 +121,12 @@ impl From<StreamError> for Error {
 impl From<SubscriptionError> for Error {
     fn from(error: SubscriptionError) -> Self {
         Self::Subscription(error)
+    }
+}
+
+impl From<TooManyTasks> for Error {
+    fn from(_: TooManyTasks) -> Self {
+        Self::TooManyTasks
     }
 }
 

@@ -162,7 +162,7 @@ mod world;
 
 pub use quorate_macros::{actor, message, supervisor};
 
-pub use crate::actor::context::{Context, TASKS_MAX, TooManyTasks};
+pub use crate::actor::context::{Attachment, Context, OnThread, TASKS_MAX, TooManyTasks};
 pub use crate::actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub use crate::actor::durable::{
     AnswerMethod, Effect, EffectAttempt, EffectError, EffectRun, Events, InvalidPosition, Position,

@@ -1,7 +1,8 @@
 //! The [deliberate faults](crate::runtime::planted) of this crate.
 
 /// A fault that breaks one rule of `docs/internals/tables.md`, `durable-sends.md`, `effects.md`,
-/// `indexes.md`, `backup.md` or `admission.md`, or one of `docs/concepts/failing-methods.md`.
+/// `indexes.md`, `backup.md`, `admission.md` or `streams.md`, or one of
+/// `docs/concepts/failing-methods.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 pub enum ActorMutation {
@@ -79,6 +80,12 @@ pub enum ActorMutation {
     ForgetsIndexChange,
     /// A node refuses no call, and lets none wait for its turn (A1, A4).
     AdmitsAll,
+    /// An item is handled after a cancel, a restart or a reinitialisation (S18).
+    HandlesVoidItems,
+    /// An owner ends without a wait for its children (S20).
+    LeavesChildren,
+    /// The requests of tasks and children reach any incarnation of their actor (S19).
+    PinsNoDependent,
 }
 
 impl ActorMutation {

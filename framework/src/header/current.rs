@@ -4,6 +4,9 @@
 //! reply port that is dropped says why. A task of [`Context::spawn`](crate::Context::spawn) runs on
 //! behalf of its actor, too. Any other task runs on behalf of no actor, even if an actor has
 //! spawned it; but a reply port that was moved there is still bound to the actor's lease.
+//!
+//! The tasks, threads and children of an incarnation are its *dependents*. Their requests to their
+//! own actor are [pinned](pin_for) to that incarnation, so that no successor gets them.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -17,6 +20,7 @@ use crate::header::{Header, HeaderRef};
 use crate::id::ActorId;
 use crate::lease::Lease;
 use crate::lease::fencing::FencingToken;
+use crate::mutations::ActorMutation;
 use crate::runtime::sync::set;
 
 thread_local! {
@@ -41,13 +45,15 @@ enum Role {
     Turn,
     /// A turn whose effects wait in the actor's gate.
     Pipelined,
-    /// A task beside the actor's own turns. Such a task may call the actor.
+    /// Code beside the actor's own turns, which may call the actor.
     Beside,
+    /// As `Beside`, for a task or a thread that ends with the incarnation.
+    Task,
 }
 
 impl ActorFrame {
     fn is_turn(&self) -> bool {
-        self.role != Role::Beside
+        matches!(self.role, Role::Turn | Role::Pipelined)
     }
 
     fn actor(&self) -> &dyn ActingActor {
@@ -141,6 +147,16 @@ impl Current {
     /// Runs a future on behalf of this incarnation, beside its turns.
     pub(crate) async fn scope_beside<F: Future>(&self, future: F) -> F::Output {
         self.scope_as(Role::Beside, future).await
+    }
+
+    /// Runs a future as a task that ends with this incarnation.
+    pub(crate) async fn scope_task<F: Future>(&self, future: F) -> F::Output {
+        self.scope_as(Role::Task, future).await
+    }
+
+    /// As [`scope_task`](Self::scope_task), for code that does not wait.
+    pub(crate) fn run_as_task<R>(&self, code: impl FnOnce() -> R) -> R {
+        enter_frame(self.frame(Role::Task), code)
     }
 
     async fn scope_as<F: Future>(&self, role: Role, future: F) -> F::Output {
@@ -265,6 +281,38 @@ pub(crate) fn with_pipelined<R>(is_pipelined: bool, f: impl FnOnce() -> R) -> R 
     }
 }
 
+/// Returns the only incarnation of `target` that a request of the caller may reach, or 0 for any.
+/// `pinned` is the incarnation of the ref, or 0.
+#[inline]
+pub(crate) fn pin_for(target: &Header, pinned: u64) -> u64 {
+    match with(|header, frame| frame.role == Role::Task || header.is_owned()) {
+        Some(true) if pinned == 0 => pin_of_dependent(target),
+        _ => pinned,
+    }
+}
+
+#[cold]
+fn pin_of_dependent(target: &Header) -> u64 {
+    /// No incarnation has this number, so the request fails with `Gone` and fills no mailbox.
+    const ENDED: u64 = u64::MAX;
+    let life = target.life.load();
+    let pin = with(|header, frame| match header.owner(target.id) {
+        Some(owner) if owner.has_ended() => Some(ENDED),
+        Some(_) => Some(life.incarnation()),
+        None => (header.id == target.id && frame.role == Role::Task).then_some(frame.incarnation),
+    });
+    match pin.flatten() {
+        _ if ActorMutation::PinsNoDependent.is_planted() => 0,
+        Some(_) if life.is_stopping() => ENDED,
+        pin => pin.unwrap_or(0),
+    }
+}
+
+/// True if `actor` owns the caller, and only waits for the end of its children.
+pub(crate) fn has_lost_owner(actor: ActorId) -> bool {
+    with(|header, _| header.owner(actor).is_some_and(|it| it.has_ended())).unwrap_or(false)
+}
+
 /// Returns the type of the running actor, and its method.
 pub(crate) fn handling() -> Option<(&'static str, &'static str)> {
     with(|header, _| (header.type_name(), header.handling()))
@@ -285,8 +333,8 @@ pub(crate) fn id() -> Option<ActorId> {
     with(|header, _| header.id)
 }
 
-/// Returns the actor whose turn this is, then its supervisors below the root. None of them can stop
-/// while the turn waits. Empty outside of a turn.
+/// Returns the actor whose turn this is, then its supervisors and owners below the root. None of
+/// them can stop while the turn waits. Empty outside of a turn.
 pub(crate) fn lineage() -> Vec<HeaderRef> {
     let actor = with(|_, frame| frame.is_turn().then(|| frame.header_ref()));
     std::iter::successors(actor.flatten(), |child| child.supervisor()).collect()

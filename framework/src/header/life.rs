@@ -116,6 +116,10 @@ impl LifeWord {
         self.is(LifePhase::Ending)
     }
 
+    pub(crate) fn is_stopping(self) -> bool {
+        self.is(LifePhase::Stopping)
+    }
+
     #[inline]
     pub(crate) fn is_gone(self) -> bool {
         self.0 & GONE != 0

@@ -4,7 +4,7 @@
 //! life, signals        the phase of the actor, in one atomic word; stop, shut down, expire, kill
 //! exit, panics         exit reasons; panics as exit reasons
 //! monitor, link        how other actors learn of an end
-//! policy, parent       how the actor is restarted and stopped; its supervisor
+//! policy, parent       how the actor is restarted and stopped; its supervisor or owner
 //! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
 //! label, header_ref    its name in reports; references to a header
 //! busy, open_work      its part in holds and in admission; the work that its stop waits for
@@ -44,7 +44,7 @@ use std::sync::{Arc, OnceLock};
 use tokio::sync::Notify;
 
 pub(crate) use self::header_ref::{HasHeader, HeaderRef, WeakHeaderRef};
-pub(crate) use self::parent::Parent;
+pub(crate) use self::parent::{Owner, Parent};
 use crate::admission::ActorAdmission;
 use crate::header::deadlock::WaitEdges;
 use crate::header::exit::ExitReason;
@@ -73,6 +73,8 @@ pub(crate) struct Header {
     /// Whether the current handler has ever waited for a call: see [`waits`](Self::waits). Written
     /// and read by the holder of the turn.
     has_waited: AtomicBool,
+    /// Whether the actor, or a supervisor above it, has an [`Owner`]. Set before the first start.
+    is_owned: AtomicBool,
     /// The index of the method that is being handled.
     handling: AtomicU32,
     /// The supervisor's number for this child.
@@ -163,6 +165,7 @@ impl Header {
             life: Life::default(),
             signals: ControlSignals::default(),
             has_waited: AtomicBool::new(false),
+            is_owned: AtomicBool::new(false),
             handling: AtomicU32::new(NO_METHOD),
             key: AtomicU64::new(0),
             record: Mutex::default(),

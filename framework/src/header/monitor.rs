@@ -69,7 +69,6 @@ impl Watcher {
     }
 
     /// Lets the watcher hear of the end of the incarnation only, and of no failed save.
-    #[cfg(feature = "test-util")]
     pub(crate) fn awaiting_end(mut self) -> Self {
         self.awaits_end = true;
         self
@@ -102,6 +101,11 @@ impl Header {
             drop(watchers);
             watcher.fire(ExitReason::Gone);
         }
+    }
+
+    /// Fires the watcher once when the first incarnation of a new actor ends.
+    pub(crate) fn monitor_before_start(&self, watcher: Watcher) {
+        self.observed().watchers.lock().push(watcher);
     }
 
     pub(crate) fn demonitor(&self, id: MonitorId) {

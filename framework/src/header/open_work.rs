@@ -6,6 +6,7 @@
 //! a caller at a port        waits, for the `shutdown` time   is put off    is put off
 //! the attempt of an effect  a move waits, for that time      leaves it to the node
 //! the task of a method      cuts it                          cuts it       waits, for that time
+//! an attached stream        cuts it                          is put off    is put off
 //! ```
 //! Work that is cut is counted and logged. Attempts belong to the node, so the wait for them is in
 //! [`MovingEffects`](crate::host::MovingEffects). The rule S12 has the rest.
@@ -15,7 +16,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
-use tokio::time::{Instant, Sleep, sleep};
+use tokio::time::{Instant, Sleep, sleep_until};
 
 use super::policy::Shutdown;
 use super::{Header, HeaderRef};
@@ -177,9 +178,15 @@ impl Header {
         }
     }
 
-    /// Ready when an actor that was told to shut down has no open work, or no time for it.
+    /// Ready when an actor that was told to shut down has no open work, or no time for it. The
+    /// time of pipes and sources counts from `since`, if that is earlier than the request.
     #[cold]
-    pub(crate) fn poll_open_work(&self, shutdown: Shutdown, task: &mut Context<'_>) -> Poll<()> {
+    pub(crate) fn poll_open_work(
+        &self,
+        shutdown: Shutdown,
+        since: Option<Instant>,
+        task: &mut Context<'_>,
+    ) -> Poll<()> {
         let mut stop = self.rare().work.stop.lock();
         let Some(stop) = stop.as_mut() else {
             return Poll::Ready(());
@@ -193,13 +200,17 @@ impl Header {
             Shutdown::After(time) => time / 5 * 4,
             Shutdown::Kill | Shutdown::Infinity => shutdown.time_for_work(),
         };
-        let left = limit.saturating_sub(stop.since.elapsed());
-        if !left.is_zero() {
+        let since = since.filter(|it| !has_port && *it < stop.since);
+        let deadline = since.unwrap_or(stop.since) + limit.min(WAIT_MAX);
+        if Instant::now() < deadline {
             let wait = stop.wait.get_or_insert_with(|| Wait {
                 since: Instant::now(),
-                limit: Box::pin(sleep(left)),
+                limit: Box::pin(sleep_until(deadline)),
                 waker: task.waker().clone(),
             });
+            if wait.limit.deadline() != deadline {
+                wait.limit.as_mut().reset(deadline);
+            }
             ready!(wait.limit.as_mut().poll(task));
         }
         if let Some(shared) = self.hold_state().filter(|_| has_port) {

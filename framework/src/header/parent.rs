@@ -1,30 +1,70 @@
-//! An actor's link to its supervisor: for its path in reports, and to tell of an expired lease.
+//! An actor's link to its supervisor or its owner: for its path in reports, to tell of an expired
+//! lease, and to keep its messages from the next incarnation of its owner.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use tokio::sync::Notify;
 
 use super::{Begun, Header, HeaderRef, WeakHeaderRef};
+use crate::id::ActorId;
 use crate::runtime::sync::Ordering;
 
-/// A supervisor as its children know it.
+/// A supervisor or an owner as its children know it.
 #[derive(Debug)]
 pub(crate) struct Parent {
     header: WeakHeaderRef,
     /// The root of a system, which has no part in paths.
     is_root: bool,
+    /// All owners above the children, from the topmost one down.
+    owners: Vec<Arc<Owner>>,
     /// Notified when the lease of a child expires: the supervisor may be waiting to restart that
     /// child.
     pub(crate) lease_expired: Notify,
 }
 
+/// An incarnation that has [spawned children](crate::Context::spawn_child).
+#[derive(Debug)]
+pub(crate) struct Owner {
+    actor: ActorId,
+    has_ended: AtomicBool,
+}
+
 impl Parent {
     pub(crate) fn new(header: &HeaderRef, is_root: bool) -> Arc<Self> {
-        Arc::new(Self {
+        Arc::new(Self::below(header, is_root))
+    }
+
+    /// Returns the parent of the children that the present incarnation of an actor owns.
+    pub(crate) fn owning(header: &HeaderRef) -> (Arc<Self>, Arc<Owner>) {
+        let owner = Arc::new(Owner {
+            actor: header.id,
+            has_ended: AtomicBool::new(false),
+        });
+        let mut parent = Self::below(header, false);
+        parent.owners.push(Arc::clone(&owner));
+        (Arc::new(parent), owner)
+    }
+
+    fn below(header: &HeaderRef, is_root: bool) -> Self {
+        let above = header.record.lock().parent.clone();
+        Self {
             header: header.downgrade(),
             is_root,
+            owners: above.map_or_else(Vec::new, |it| it.owners.clone()),
             lease_expired: Notify::new(),
-        })
+        }
+    }
+}
+
+impl Owner {
+    /// Notes that the owner answers its children no more, and only waits for their ends.
+    pub(crate) fn end(&self) {
+        self.has_ended.store(true, Ordering::SeqCst);
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.has_ended.load(Ordering::SeqCst)
     }
 }
 
@@ -32,7 +72,20 @@ impl Header {
     /// Sets the supervisor, and the number under which it knows the actor.
     pub(crate) fn set_parent(&self, parent: &Arc<Parent>, key: u64) {
         self.key.store(key, Ordering::Relaxed);
+        (self.is_owned).store(!parent.owners.is_empty(), Ordering::Relaxed);
         self.record.lock().parent = Some(Arc::clone(parent));
+    }
+
+    #[inline]
+    pub(crate) fn is_owned(&self) -> bool {
+        self.is_owned.load(Ordering::Relaxed)
+    }
+
+    /// Returns `actor` as an owner, if it is one of this actor or of a supervisor above it.
+    pub(super) fn owner(&self, actor: ActorId) -> Option<Arc<Owner>> {
+        let record = self.is_owned().then(|| self.record.lock())?;
+        let owners = &record.parent.as_ref()?.owners;
+        owners.iter().find(|it| it.actor == actor).cloned()
     }
 
     /// Sets the supervisor of a new actor, and [begins](Self::begin) its first incarnation.
@@ -54,7 +107,7 @@ impl Header {
         }
     }
 
-    /// Returns the supervisor, unless that is the root of the system.
+    /// Returns the supervisor or the owner, unless that is the root of the system.
     pub(crate) fn supervisor(&self) -> Option<HeaderRef> {
         let record = self.record.lock();
         let parent = record.parent.as_ref().filter(|parent| !parent.is_root);

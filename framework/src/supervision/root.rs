@@ -2,7 +2,7 @@
 //!
 //! Spawned actors do not depend on each other, so each has its own restart window. Too many
 //! restarts end only that actor, and its refs answer `Gone`. At a shutdown the actors stop in the
-//! reverse order of their spawns.
+//! reverse order of their spawns, and each stops the children that it owns.
 //!
 //! Other than a [declared supervisor](super::server), the root has no queue. Its
 //! [driver](super::driver) lies behind a lock, and the threads that spawn or end an actor run the
@@ -13,11 +13,11 @@
 //! lock is released.
 
 use std::any::Any;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, broadcast, watch};
+use tokio::sync::{Notify, broadcast, oneshot, watch};
 use tokio::time::Instant;
 
 use super::Flags;
@@ -35,7 +35,7 @@ use crate::header::label::Label;
 use crate::header::signals::Signal;
 use crate::header::{Begun, Header, HeaderRef, Parent, current};
 use crate::id::ActorType;
-use crate::runtime::erased::erased;
+use crate::runtime::erased::{BoxFuture, erased};
 use crate::runtime::lock::Mutex;
 
 const ROOT: &ActorType = &ActorType {
@@ -49,6 +49,7 @@ pub(crate) struct Root {
     parent: Arc<Parent>,
     guarded: Mutex<GuardedDriver>,
     has_ended: AtomicBool,
+    shutdown_began: OnceLock<Instant>,
     /// Wakes the task after a change that concerns it.
     changed: Notify,
     pub(super) given_up: broadcast::Sender<Box<GivenUp>>,
@@ -79,6 +80,7 @@ impl Root {
             parent: Arc::clone(&parent),
             guarded: Mutex::default(),
             has_ended: AtomicBool::new(false),
+            shutdown_began: OnceLock::new(),
             changed: Notify::new(),
             given_up: broadcast::Sender::new(GIVEN_UP_MAX),
             unclean_exits: Arc::default(),
@@ -117,6 +119,7 @@ impl Root {
     /// Stops all children: see [`System::shutdown_report`].
     pub(crate) async fn shut_down(&self) -> ShutdownReport {
         self.unclean_exits.start_recording();
+        self.shutdown_began.get_or_init(Instant::now);
         self.header.signal(Signal::Shutdown);
         if let Some(actor) = self.current_actor() {
             return ShutdownReport::of_caller(&actor);
@@ -185,6 +188,33 @@ impl RootSupervisor for Root {
 
     fn add(&self, child: Arc<dyn Child>, reply: StartReply) {
         self.update(|driver| driver.add(None, child, false, Some(reply)));
+    }
+
+    fn add_owned(&self, child: Arc<dyn Child>, owner: &Arc<Parent>, reply: StartReply) {
+        self.update(|driver| driver.add_owned(child, owner, reply));
+    }
+
+    fn stop_owned(&self, children: &[HeaderRef], signal: Signal) -> BoxFuture<'static, ()> {
+        let mut ends = Vec::with_capacity(children.len());
+        self.update(|driver| {
+            for child in children {
+                if signal == Signal::Kill {
+                    driver.kill(child);
+                }
+                let (reply, end) = oneshot::channel();
+                driver.terminate(&ChildSelector::Header(child.clone()), &[], reply);
+                ends.push(end);
+            }
+        });
+        erased(async {
+            for end in ends {
+                let _ = end.await;
+            }
+        })
+    }
+
+    fn shutdown_began(&self) -> Option<Instant> {
+        self.shutdown_began.get().copied()
     }
 
     fn add_begun(&self, child: Arc<dyn Child>) -> Option<(Key, Begun)> {

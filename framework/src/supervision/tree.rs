@@ -3,14 +3,16 @@
 //! The supervisors answer one after another, so the snapshot is not of one instant. A supervisor
 //! that ends in the meantime is shown without children.
 
+use std::collections::HashMap;
 use std::fmt;
-use std::pin::Pin;
 use std::sync::Arc;
 
 use super::client::SupervisorClient;
 use crate::actor::start::child::ChildKind;
 use crate::header::exit::ExitReason;
+use crate::id::ActorId;
 use crate::lease::Lease;
+use crate::runtime::erased::BoxFuture;
 use crate::supervision::child_info::{ChildInfo, ChildStatus, ListedChild};
 use crate::supervision::request::SupervisorRequest;
 use crate::supervision::root::Root;
@@ -40,7 +42,7 @@ pub struct TreeNode {
     pub last_exit: Option<ExitReason>,
     /// The load of its mailbox. Supervisors and tasks have none.
     pub mailbox: Option<MailboxLevel>,
-    /// The children of a supervisor, in start order.
+    /// The children of a supervisor, or those that an actor owns, in start order.
     pub children: Vec<TreeNode>,
 }
 
@@ -56,9 +58,16 @@ pub struct MailboxLevel {
 
 impl Tree {
     pub(crate) async fn of(system: Arc<str>, root: &Root) -> Self {
+        let (mut spawned, mut owned) = (Vec::new(), ByOwner::new());
+        for listed in root.list() {
+            match listed.child.header().supervisor() {
+                Some(owner) => owned.entry(owner.id).or_default().push(listed),
+                None => spawned.push(listed),
+            }
+        }
         Self {
             system,
-            children: nodes_of(root.list()).await,
+            children: nodes_of(spawned, &mut owned).await,
         }
     }
 
@@ -74,8 +83,11 @@ impl Tree {
     }
 }
 
+/// The children of the root that other actors own.
+type ByOwner = HashMap<ActorId, Vec<ListedChild>>;
+
 /// Builds the nodes of these children, with all that is below them.
-fn nodes_of(listed: Vec<ListedChild>) -> Pin<Box<dyn Future<Output = Vec<TreeNode>> + Send>> {
+fn nodes_of(listed: Vec<ListedChild>, owned: &mut ByOwner) -> BoxFuture<'_, Vec<TreeNode>> {
     Box::pin(async move {
         let mut nodes = Vec::with_capacity(listed.len());
         for ListedChild { info, child } in listed {
@@ -96,9 +108,12 @@ fn nodes_of(listed: Vec<ListedChild>) -> Pin<Box<dyn Future<Output = Vec<TreeNod
                 {
                     Some(SupervisorClient { requests, .. }) => {
                         let listed = requests.call(SupervisorRequest::List).await;
-                        nodes_of(listed.unwrap_or_default()).await
+                        nodes_of(listed.unwrap_or_default(), owned).await
                     }
-                    None => Vec::new(),
+                    None => match owned.remove(&header.id) {
+                        Some(listed) => nodes_of(listed, owned).await,
+                        None => Vec::new(),
+                    },
                 },
             });
         }

@@ -182,6 +182,7 @@ impl<A: Actor> ActorCell<A> {
             bounce: None,
             once: Some(Arc::clone(call)),
             pipe: None,
+            ticket: None,
         })
     }
 

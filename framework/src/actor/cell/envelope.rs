@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::actor::Actor;
+use crate::actor::context::Ticket;
 use crate::actor::durable::once::OnceDelivery;
 use crate::actor::request::Refusal;
 use crate::header::link::ExitSignal;
@@ -70,6 +71,8 @@ pub(crate) struct MessageExt<A: Actor> {
     pub(crate) once: Option<Arc<OnceDelivery>>,
     /// Set for the result of a pipe.
     pub(crate) pipe: Option<Box<OpenWork>>,
+    /// Set for an item of an attached stream, and for the message of an interval.
+    pub(crate) ticket: Option<Ticket>,
 }
 
 impl<A: Actor> MessageExt<A> {
@@ -91,6 +94,7 @@ impl<A: Actor> MessageExt<A> {
                 bounce,
                 once: None,
                 pipe: None,
+                ticket: None,
             })
         })
     }

@@ -47,14 +47,14 @@ pub(crate) trait ExitHook: Send + Sync + 'static {
 /// The callbacks of one incarnation. Dropping this runs them.
 pub(crate) struct ExitHooks {
     incarnation: IncarnationId,
-    hooks: Vec<Arc<dyn ExitHook>>,
+    hooks: Box<[Arc<dyn ExitHook>]>,
 }
 
 impl ExitHooks {
     pub(crate) fn new(incarnation: IncarnationId) -> Self {
         Self {
             incarnation,
-            hooks: Vec::new(),
+            hooks: Box::default(),
         }
     }
 
@@ -63,14 +63,14 @@ impl ExitHooks {
         let is_known =
             |other: &Arc<dyn ExitHook>| std::ptr::addr_eq(Arc::as_ptr(other), Arc::as_ptr(&hook));
         if !self.hooks.iter().any(is_known) {
-            self.hooks.push(hook);
+            self.hooks = self.hooks.iter().cloned().chain([hook]).collect();
         }
     }
 }
 
 impl Drop for ExitHooks {
     fn drop(&mut self) {
-        for hook in self.hooks.drain(..) {
+        for hook in std::mem::take(&mut self.hooks) {
             // A callback may drop values of users. A panic there must not keep the others from
             // running.
             if panics::caught(|| hook.ended(self.incarnation)).is_err() {

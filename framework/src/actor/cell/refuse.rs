@@ -2,6 +2,7 @@
 
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
+use crate::actor::context::Ticket;
 use crate::actor::request::{Failure, Refusal};
 use crate::header::panics;
 use crate::metrics;
@@ -19,6 +20,10 @@ fn refuse_now<A: Actor>(item: Item<A>, refusal: &Refusal) {
     let Item::Message { mut envelope, ext } = item else {
         return;
     };
+    let ticket = ext.as_ref().and_then(|it| it.ticket.as_ref());
+    if ticket.is_some_and(Ticket::is_dispensable) {
+        return drop(envelope);
+    }
     // The first method of a pipe has run, so its caller must not send the call again.
     if ext.as_ref().is_some_and(|it| it.pipe.is_some()) && A::port(&mut envelope).is_call() {
         return drop(envelope);

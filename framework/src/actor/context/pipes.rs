@@ -11,7 +11,7 @@ use crate::actor::cell::envelope::{Item, MessageExt};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::request::{Method, Request};
-use crate::header::open_work::{OpenWork, WorkKind};
+use crate::header::open_work::WorkKind;
 use crate::runtime::erased::erased;
 use crate::runtime::mailbox::MessageNode;
 use crate::runtime::memory::pool_box::PoolBox;
@@ -22,7 +22,8 @@ impl<A: Actor> Context<A> {
     ///
     /// The actor handles other messages meanwhile, so that method must look at the state again.
     /// The message waits for room in the mailbox. An actor with a pipe does not end as idle, and a
-    /// shutdown or a planned move waits for the pipe, within the actor's `shutdown` time.
+    /// shutdown or a planned move waits for the pipe, within the actor's `shutdown` time. So
+    /// read a socket with [`attach`](Self::attach), which delays no shutdown.
     ///
     /// A pipe is a [task](Self::spawn), and is dropped with a warning when its incarnation ends.
     /// For work that must finish, also save a [reminder](Self::remind).
@@ -55,7 +56,7 @@ impl<A: Actor> Context<A> {
             durable.turn_mut().note_pipe();
         }
         let (me, cell) = (self.me(), Arc::clone(&self.cell));
-        let work = OpenWork::new(cell.header_ref(), WorkKind::Pipe);
+        let work = self.open_work(WorkKind::Pipe);
         let incarnation = cell.header.incarnation();
         let pipe = async move {
             let output = future.await;
@@ -68,9 +69,11 @@ impl<A: Actor> Context<A> {
                 bounce: None,
                 once: None,
                 pipe: Some(Box::new(work)),
+                ticket: None,
             }));
             ActorCell::send_granted(room, MessageNode::new(Item::Message { envelope, ext }));
         };
         self.spawn_watched(erased(pipe.in_current_span()), None)
+            .map(drop)
     }
 }

@@ -124,8 +124,20 @@ impl<A: Actor> RawRef<A> {
 
     /// Returns false when the ref is pinned to an incarnation that has ended.
     pub(crate) fn may_reach(&self, cell: &ActorCell<A>) -> bool {
-        self.incarnation == 0
-            || (self.incarnation == cell.header.incarnation() && cell.header.is_alive())
+        self.incarnation == 0 || cell.header.is_incarnation_alive(self.incarnation)
+    }
+
+    /// Returns this ref with the [pin](current::pin_for) of a caller that depends on its actor.
+    #[inline]
+    pub(crate) fn pinned_for_caller(&self) -> Option<Self> {
+        let To::Local(cell) = &self.to else {
+            return None;
+        };
+        let incarnation = current::pin_for(&cell.header, self.incarnation);
+        (incarnation != self.incarnation).then(|| Self {
+            to: To::Local(Arc::clone(cell)),
+            incarnation,
+        })
     }
 
     pub(crate) fn pin(&self) -> Self {
@@ -293,13 +305,14 @@ impl<A: Actor> RawRef<A> {
         enveloped: impl FnOnce(T) -> A::Envelope,
         token: FencingToken,
     ) -> Result<(), CastError<A::Message>> {
-        if !self.may_reach(cell) {
+        let incarnation = current::pin_for(&cell.header, self.incarnation);
+        if incarnation != 0 && !cell.header.is_incarnation_alive(incarnation) {
             return Err(not_sent::<A>(NoRoom::Gone, enveloped(content)));
         }
         if let Err(no_room) = cell.room() {
             return Err(not_sent::<A>(no_room, enveloped(content)));
         }
-        let ext = MessageExt::of(token, cell.stamp(), self.incarnation, None);
+        let ext = MessageExt::of(token, cell.stamp(), incarnation, None);
         let item = MessageNode::made(|| Item::Message {
             envelope: enveloped(content),
             ext,

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
 
 use super::start_error::StartError;
 use crate::actor::Actor;
@@ -18,9 +19,9 @@ use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, Policy, SharedPolicy};
 use crate::header::signals::Signal;
-use crate::header::{Begun, Header, HeaderRef, NotBegun};
+use crate::header::{Begun, Header, HeaderRef, NotBegun, Parent};
 use crate::id::Key;
-use crate::runtime::erased::erased;
+use crate::runtime::erased::{BoxFuture, erased};
 
 /// A child of a supervisor.
 pub(crate) trait Child: Send + Sync + 'static {
@@ -109,6 +110,21 @@ pub(crate) trait RootSupervisor: Any + Send + Sync {
     /// Starts a child. `reply` receives the result of the start, or is dropped when the root has
     /// ended.
     fn add(&self, child: Arc<dyn Child>, reply: oneshot::Sender<Result<(), StartError>>);
+
+    /// As [`add`](Self::add), for the child of an owner. `reply` is also dropped when the root is
+    /// stopping.
+    fn add_owned(
+        &self,
+        child: Arc<dyn Child>,
+        owner: &Arc<Parent>,
+        reply: oneshot::Sender<Result<(), StartError>>,
+    );
+
+    /// Stops or kills children, all at once. The future is ready when each has ended or is stuck.
+    fn stop_owned(&self, children: &[HeaderRef], signal: Signal) -> BoxFuture<'static, ()>;
+
+    /// Returns the beginning of the system's shutdown.
+    fn shutdown_began(&self) -> Option<Instant>;
 
     /// Adds a child whose start the caller runs, and begins its incarnation. `None` when the root
     /// starts no more children. The caller must keep a reference of its own, or the child would be

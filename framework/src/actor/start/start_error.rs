@@ -51,6 +51,9 @@ pub enum StartError {
     SystemDown,
     /// The lease of the calling actor has expired, so it may not start actors.
     LeaseExpired,
+    /// An actor with a lease has called [`spawn_child`](crate::Context::spawn_child). Its child
+    /// could act beside the next holder of that lease.
+    OwnerHasLease,
 }
 
 impl StartError {
@@ -103,6 +106,10 @@ impl fmt::Display for StartError {
             Self::LeaseExpired => {
                 f.write_str("the actor did not start: the lease of the calling actor has expired")
             }
+            Self::OwnerHasLease => f.write_str(
+                "an actor with a lease cannot own children, which could act beside its next \
+                 instance: use a task, a keyed actor or a cluster supervisor",
+            ),
         }
     }
 }

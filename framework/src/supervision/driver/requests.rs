@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::{ChildEntry, Deferred, Driver};
 use crate::actor::start::child::Child;
 use crate::actor::start::start_error::StartError;
-use crate::header::{Header, HeaderRef};
+use crate::header::{Header, HeaderRef, Parent};
 use crate::supervision::child_info::{ChildInfo, ListedChild};
 use crate::supervision::error::ChildError;
 use crate::supervision::request::{ChildReply, ChildSelector, StartReply, SupervisorRequest};
@@ -76,6 +76,27 @@ impl Driver {
             entry.with_ext(|ext| {
                 (ext.id, ext.is_declared, ext.start_reply) = (id, is_declared, start_reply);
             });
+        }
+    }
+
+    /// Adds and starts the child of an owner. Drops `reply` if the supervisor is stopping.
+    pub(in crate::supervision) fn add_owned(
+        &mut self,
+        child: Arc<dyn Child>,
+        owner: &Arc<Parent>,
+        reply: StartReply,
+    ) {
+        let header = child.header_ref();
+        if let Some(key) = self.state.add_owned(child.policy(), ChildEntry::new(child)) {
+            header.set_parent(owner, key.0);
+            self.reply_to_start(key, reply);
+        }
+    }
+
+    /// Kills a child at once. A later [`terminate`](Self::terminate) waits for its end.
+    pub(in crate::supervision) fn kill(&mut self, child: &Header) {
+        if let Some(key) = self.find_by_header(child) {
+            self.state.kill_if_running(Instant::now(), key);
         }
     }
 

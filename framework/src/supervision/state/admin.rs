@@ -41,6 +41,25 @@ impl<E> StateMachine<E> {
         Ok(key)
     }
 
+    /// Adds and starts a child that its owner stops. `None` unless the supervisor is running.
+    pub(crate) fn add_owned(&mut self, policy: impl Into<SharedPolicy>, entry: E) -> Option<Key> {
+        if self.phase != Phase::Running {
+            return None;
+        }
+        let key = self.add(policy, entry).ok()?;
+        self.children.get_mut(key)?.is_owned = true;
+        Some(key)
+    }
+
+    /// Kills a child that runs, starts or stops.
+    pub(crate) fn kill_if_running(&mut self, now: Instant, key: Key) {
+        if let Some(ChildState::Running | ChildState::Starting(_) | ChildState::Stopping) =
+            self.child_state(key)
+        {
+            self.kill(now, key);
+        }
+    }
+
     /// Stops one child, also in the middle of its restarts.
     ///
     /// Returns false when the child is stuck already: nothing but its own handler can end it.

@@ -14,6 +14,7 @@
 //! Call a `handle_*` method with each event, then [`StateMachine::poll_command`] until it is empty,
 //! then sleep until [`StateMachine::next_deadline`] at most. Keys grow in start order, and children
 //! stop in the reverse order, one by one. The children of a dynamic supervisor stop all at once.
+//! A root leaves owned children to their owners, and itself stops only those that remain at last.
 //!
 //! - [`model`]: the types that the driver shares with this module
 //! - [`record`], [`table`]: one child, and all of them in start order
@@ -81,6 +82,9 @@ pub(crate) struct StateMachine<E = ()> {
     /// Children whose exit or restart waits until the boot or the group restart is over, in order.
     postponed: VecDeque<Key>,
     next_key: u64,
+    /// From this key on, a stopping supervisor has only owned children left. Without it, each stop
+    /// would look at all of those again.
+    stopped_from: Key,
     /// State of the generator that draws the jitter of back-offs.
     seed: u64,
 }
@@ -98,6 +102,7 @@ impl<E> StateMachine<E> {
             commands: VecDeque::new(),
             postponed: VecDeque::new(),
             next_key: 0,
+            stopped_from: Key(u64::MAX),
             seed,
         }
     }

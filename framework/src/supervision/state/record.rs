@@ -26,6 +26,8 @@ pub(super) struct ChildRecord<E> {
     pub(super) is_new: bool,
     /// The child's termination was requested, so its end belongs to no group restart.
     pub(super) is_terminated: bool,
+    /// Another actor owns the child, and stops it at its own end.
+    pub(super) is_owned: bool,
 }
 
 /// Fields that a child needs only around a restart or a stop.
@@ -54,6 +56,7 @@ impl<E> ChildRecord<E> {
             state: ChildState::Idle,
             is_new: false,
             is_terminated: false,
+            is_owned: false,
         }
     }
 

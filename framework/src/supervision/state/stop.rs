@@ -69,7 +69,7 @@ impl<E> StateMachine<E> {
             return;
         };
         let outcome = outcome.clone();
-        match self.last_active(Key(0)) {
+        match self.last_unowned().or_else(|| self.last_active(Key(0))) {
             Some((key, ChildState::Running | ChildState::Starting(_))) => {
                 self.stop_child(now, key);
             }
@@ -106,13 +106,17 @@ impl<E> StateMachine<E> {
     pub(super) fn last_active(&self, first: Key) -> Option<(Key, ChildState)> {
         let mut children = self.children.range(first..).rev();
         children
-            .find(|(_, child)| {
-                !matches!(
-                    child.state,
-                    ChildState::Idle | ChildState::Stuck | ChildState::StuckThenStart(_)
-                )
-            })
+            .find(|(_, child)| is_active(child.state))
             .map(|(key, child)| (key, child.state))
+    }
+
+    /// Returns the last active child without an owner, while the supervisor stops.
+    fn last_unowned(&mut self) -> Option<(Key, ChildState)> {
+        let last = (self.children.before(self.stopped_from).rev())
+            .find(|(_, child)| is_active(child.state) && !child.is_owned)
+            .map(|(key, child)| (key, child.state));
+        self.stopped_from = last.map_or(Key(0), |(key, _)| key.next());
+        last
     }
 
     /// Asks a child to stop, and kills it after its shutdown timeout.
@@ -153,4 +157,11 @@ impl<E> StateMachine<E> {
             }
         }
     }
+}
+
+fn is_active(state: ChildState) -> bool {
+    !matches!(
+        state,
+        ChildState::Idle | ChildState::Stuck | ChildState::StuckThenStart(_)
+    )
 }

@@ -114,6 +114,14 @@ impl<T> ChildTable<T> {
             .filter_map(|(key, value)| Some((*key, value.as_ref()?)))
     }
 
+    /// Iterates over the entries with lower keys.
+    pub(crate) fn before(&self, end: Key) -> impl DoubleEndedIterator<Item = (Key, &T)> {
+        let end = self.entries.partition_point(|(key, _)| *key < end);
+        self.entries[..end]
+            .iter()
+            .filter_map(|(key, value)| Some((*key, value.as_ref()?)))
+    }
+
     #[inline(always)]
     fn index(&self, key: Key) -> Option<usize> {
         // The newest child is looked up most often.

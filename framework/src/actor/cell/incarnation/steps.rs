@@ -44,7 +44,7 @@ impl<A: Actor> Runner<'_, A> {
     ) -> Result<bool, Leave<A>> {
         match self.header.poll_hold(task.waker()) {
             None => Ok(false),
-            Some(hold) if has_work_in_hold(hold, self, &turn.state.get().cx, inbox, task) => {
+            Some(hold) if has_work_in_hold(hold, self, &mut turn.state.get().cx, inbox, task) => {
                 Ok(true)
             }
             Some(_) => Err(Leave::Wait),
@@ -80,7 +80,7 @@ impl<A: Actor> Runner<'_, A> {
         }
         self.header.life.resume();
         match self.end_signal() {
-            Some(signal) if !self.waits_for_work(signal, task) => {
+            Some(signal) if !self.waits_for_work(signal, cx, task) => {
                 Err(Leave::For(Next::Interrupted(signal)))
             }
             signal => Ok(signal.is_some()),
@@ -254,7 +254,7 @@ pub(super) fn check_left_work<A: Actor>(
 fn has_work_in_hold<A: Actor>(
     hold: Hold,
     runner: &Runner<'_, A>,
-    cx: &ActorContext<A>,
+    cx: &mut ActorContext<A>,
     inbox: &mut Inbox<A>,
     task: &mut Context<'_>,
 ) -> bool {
@@ -262,7 +262,7 @@ fn has_work_in_hold<A: Actor>(
     mailbox.release_capacity(inbox);
     let stops = runner
         .end_signal()
-        .is_some_and(|it| !runner.waits_for_work(it, task));
+        .is_some_and(|it| !runner.waits_for_work(it, cx, task));
     let finishes = cx.goes_on() || cx.has_exit() || stops;
     if finishes || hold == Hold::AllWork {
         return finishes;

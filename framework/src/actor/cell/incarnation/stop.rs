@@ -16,6 +16,13 @@ use crate::header::signals::Signal;
 use crate::metrics;
 use crate::runtime::memory::pooled_future::PooledFuture;
 
+/// Prepares the end of an actor with dependents or a store, before its mailbox is drained.
+#[cold]
+pub(super) fn begin_end(mut cx: AnyContext<'_>, exit: &mut Exit) {
+    cx.close_attachments();
+    cx.excuse(exit);
+}
+
 /// Ends the message loop: answers for the messages that the actor will not handle any more.
 #[inline]
 pub(super) fn end_messages<A: Actor>(cell: &ActorCell<A>, inbox: &mut Inbox<A>, exit: &Exit) {
@@ -43,7 +50,7 @@ pub(super) fn end_messages<A: Actor>(cell: &ActorCell<A>, inbox: &mut Inbox<A>, 
     });
 }
 
-/// Runs `#[stopped]`, drops the actor's state, and waits until its tasks have ended.
+/// Runs `#[stopped]`, drops the actor's state, and waits until its dependents have ended.
 pub(super) async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, mut exit: Exit) -> Exit {
     // SAFETY: the loop has the turn while it polls this, and no `Turn` in this stage.
     let Some(state) = unsafe { Turn::new(&cell) }.take_state() else {
@@ -99,12 +106,12 @@ async fn run_stopped(header: &Header, hook: PooledFuture<'_, ()>) {
     }
 }
 
-/// Ends the tasks of an actor, and lets its durable sends catch up after a stop of its own.
+/// Ends the dependents of an actor, and lets its durable sends catch up after a stop of its own.
 async fn end_work(mut cx: AnyContext<'_>, reason: &ExitReason) {
     let runner = CodeRunner {
         header: cx.header(),
     };
-    cx.end_tasks().await;
+    cx.end_dependents().await;
     if *reason == ExitReason::Normal && cx.durable().is_some() {
         drop(Box::pin(runner.run(cx.catch_up_sends(), Signal::LeaseExpired)).await);
     }

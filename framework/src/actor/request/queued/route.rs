@@ -33,7 +33,7 @@ pub(super) struct CallRoute<'a, A: Actor> {
     pub(super) to: &'a RawRef<A>,
     /// The version of the location that was tried last.
     version: u64,
-    /// The present location of a redirected ref.
+    /// The present location of a redirected ref, or the pinned ref of a dependent.
     target: Option<RawRef<A>>,
     state: RouteState<A>,
     pub(super) wait: CallWait,
@@ -192,6 +192,9 @@ impl<'a, A: Actor> CallRoute<'a, A> {
                 return self.locate(target);
             };
             (self.target, self.version) = (Some(at), version);
+        }
+        if let Some(pinned) = self.to.pinned_for_caller() {
+            self.target = Some(pinned);
         }
         let target = self.location();
         match &target.to {

@@ -9,6 +9,7 @@ use crate::actor::request::CallError;
 use crate::actor::request::call_timer::CallTimer;
 use crate::header::current;
 use crate::header::deadlock::WaitEdge;
+use crate::header::exit::ExitReason;
 
 /// The wait of a call for its deadline.
 pub(super) struct CallWait {
@@ -29,9 +30,12 @@ impl CallWait {
         }
     }
 
-    /// Ready when the deadline has passed.
+    /// Ready when the deadline has passed, or when the called actor waits for the caller's end.
     #[inline]
     pub(super) fn poll(&mut self, has_peers: bool, cx: &mut Context<'_>) -> Poll<()> {
+        if self.has_lost_owner() {
+            return Poll::Ready(());
+        }
         let make = || CallTimer::new(self.deadline, has_peers && current::is_set());
         let timer = self.timer.get_or_insert_with(make);
         timer.poll(self.deadline, self.edge.as_ref(), cx)
@@ -46,7 +50,16 @@ impl CallWait {
         }
     }
 
+    /// The owner's request to stop wakes the caller's turn, which then finds this.
+    #[inline]
+    fn has_lost_owner(&self) -> bool {
+        (self.edge.as_ref()).is_some_and(|it| current::has_lost_owner(it.target))
+    }
+
     fn timed_out(&mut self) -> CallError {
+        if self.has_lost_owner() {
+            return CallError::Exited(ExitReason::Shutdown);
+        }
         let edge = self.edge.take();
         let cycle = edge.as_ref().and_then(WaitEdge::cycle);
         let cycle = cycle.or_else(|| self.timer.take()?.into_cycle());

@@ -1,0 +1,330 @@
+//! Attached streams and intervals: tasks that feed one incarnation with messages.
+//!
+//! Each such message has a [`Ticket`], which takes a place in the actor's [`Window`] until the
+//! message leaves the mailbox. The message loop refuses a message whose attachment was cancelled,
+//! or whose window was closed by a restart or a reinitialisation.
+
+use std::fmt;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
+use std::task::Poll;
+use std::time::Duration;
+
+use futures_core::Stream;
+use tokio::sync::{Notify, Semaphore};
+use tokio::task::AbortHandle;
+use tokio::time::{Instant, sleep};
+
+use super::{Context, TooManyTasks};
+use crate::actor::Actor;
+use crate::actor::cell::envelope::{Item, MessageExt};
+use crate::actor::cell::{ActorCell, NoRoom};
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::request::reply::ReplyPort;
+use crate::actor::request::{LONGEST, Method, Request};
+use crate::header::link::{ExitSignal, LinkEnd, Via};
+use crate::header::panics;
+use crate::lease::fencing::FencingToken;
+use crate::mutations::ActorMutation;
+use crate::runtime::erased::{BoxFuture, erased};
+use crate::runtime::mailbox::MessageNode;
+use crate::runtime::memory::pool_box::PoolBox;
+
+/// The most messages of all attachments of an actor that wait in its mailbox.
+const WINDOW_MAX: usize = 32;
+
+/// The shortest period, which is the resolution of tokio's timers.
+const PERIOD_MIN: Duration = Duration::from_millis(1);
+
+/// A stream or an interval that feeds an actor, from [`Context::attach`] or [`Context::every`].
+/// Dropping this cancels nothing.
+#[derive(Clone)]
+pub struct Attachment {
+    source: Weak<Source>,
+    task: AbortHandle,
+}
+
+impl Attachment {
+    /// Drops the stream or the timer. The actor begins to handle none of its messages from now on,
+    /// not even those in the mailbox or the final `None`.
+    pub fn cancel(&self) {
+        if let Some(source) = self.source.upgrade() {
+            source.is_cancelled.store(true, Ordering::SeqCst);
+        }
+        self.task.abort();
+    }
+}
+
+impl fmt::Debug for Attachment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Attachment")
+    }
+}
+
+impl<A: Actor> Context<A> {
+    /// Sends the items of a stream to one of the actor's methods, in order and followed by one
+    /// `None`: `cx.attach(lines, |me, line| me.line(line))`.
+    ///
+    /// The stream waits while the actor is busy, without a deadline, and leaves room for other
+    /// senders. All attachments of an actor together have at most 32 messages in its mailbox, and
+    /// fill at most a quarter of it, or one place.
+    ///
+    /// The stream belongs to this incarnation. It is dropped when the actor ends or is
+    /// reinitialised, and never delays a shutdown. Items that wait in the mailbox then are
+    /// [undelivered](Actor::undelivered), and no successor gets them. An open stream keeps the
+    /// actor from ending as idle.
+    ///
+    /// A panic of the stream or of the closure reaches the actor as an [exit
+    /// signal](ActorRef::exit), and so ends it unless it traps exits.
+    ///
+    /// # Errors
+    /// [`TooManyTasks`], because each attachment is a [task](Self::spawn). The stream was dropped.
+    ///
+    /// # Examples
+    /// ```
+    /// use futures_core::Stream;
+    /// use quorate::prelude::*;
+    ///
+    /// #[actor(restart = transient)]
+    /// pub struct Sum(u64);
+    ///
+    /// #[actor(local)]
+    /// impl Sum {
+    ///     pub fn number(&mut self, number: Option<u64>, cx: &mut Context<Self>) {
+    ///         match number {
+    ///             Some(number) => self.0 += number,
+    ///             None => cx.stop(),
+    ///         }
+    ///     }
+    /// }
+    ///
+    /// fn sum_of(numbers: impl Stream<Item = u64> + Send + 'static) -> ChildSpec<Sum> {
+    ///     ChildSpec::from_fn(|cx| cx.attach(numbers, |me, it| me.number(it)).map(|_| Sum(0)))
+    /// }
+    /// ```
+    pub fn attach<S, M>(
+        &mut self,
+        stream: S,
+        mut message: impl FnMut(&ActorRef<A>, Option<S::Item>) -> Request<'_, M> + Send + 'static,
+    ) -> Result<Attachment, TooManyTasks>
+    where
+        S: Stream<Item: Send> + Send + 'static,
+        M: Method<Actor = A>,
+    {
+        let (me, feed) = (self.me(), self.feed(SourceKind::Stream));
+        let source = Arc::downgrade(&feed.source);
+        let items = async move {
+            let mut stream = pin!(stream);
+            loop {
+                // A stream that outlives the incarnation keeps its further items for the next one.
+                let next = poll_fn(|task| {
+                    if feed.source.is_over() {
+                        return Poll::Ready(None);
+                    }
+                    stream.as_mut().poll_next(task).map(Some)
+                });
+                let Some(item) = next.await else { return };
+                let is_last = item.is_none();
+                let envelope = enveloped(message(&me, item));
+                if !feed.send(envelope).await || is_last {
+                    return;
+                }
+            }
+        };
+        self.spawn_attachment(source, erased(items))
+    }
+
+    /// Sends the actor a message once in each period, and first after one period:
+    /// `cx.every(period, |me| me.ping())`.
+    ///
+    /// Only one such message waits in the mailbox, so a busy actor skips the periods that it has
+    /// missed. Unlike a `#[tick]`, the message counts as activity for `stop_after_idle`. The
+    /// interval ends with this incarnation, or at a reinitialisation. A period of less than a
+    /// millisecond counts as one.
+    ///
+    /// # Errors
+    /// [`TooManyTasks`], because each attachment is a [task](Self::spawn).
+    pub fn every<M: Method<Actor = A>>(
+        &mut self,
+        period: Duration,
+        mut message: impl FnMut(&ActorRef<A>) -> Request<'_, M> + Send + 'static,
+    ) -> Result<Attachment, TooManyTasks> {
+        let (me, feed) = (self.me(), self.feed(SourceKind::Interval));
+        let source = Arc::downgrade(&feed.source);
+        let (began, period) = (Instant::now(), period.clamp(PERIOD_MIN, LONGEST));
+        let ticks = async move {
+            loop {
+                let passed = began.elapsed().as_nanos() % period.as_nanos();
+                sleep(period.saturating_sub(Duration::from_nanos(passed as u64))).await;
+                let envelope = enveloped(message(&me));
+                if !feed.send(envelope).await {
+                    return;
+                }
+                feed.source.taken.notified().await;
+            }
+        };
+        self.spawn_attachment(source, erased(ticks))
+    }
+
+    fn feed(&mut self, kind: SourceKind) -> Feed<A> {
+        let cell = Arc::clone(&self.cell);
+        let (_, bound) = cell.mailbox().filled();
+        let window = &mut self.dependents().window;
+        let source = Source::new(window.get_or_insert_with(|| Window::new(bound)), kind);
+        Feed { cell, source }
+    }
+
+    fn spawn_attachment(
+        &mut self,
+        source: Weak<Source>,
+        feeding: BoxFuture<'static, ()>,
+    ) -> Result<Attachment, TooManyTasks> {
+        let feeding = signal_panic(Arc::clone(&self.cell) as _, feeding);
+        let task = self.spawn_watched(erased(feeding), None)?;
+        Ok(Attachment { source, task })
+    }
+}
+
+fn enveloped<M: Method>(request: Request<'_, M>) -> <M::Actor as Actor>::Envelope {
+    request.into_parts().1.into_envelope(ReplyPort::none())
+}
+
+/// Tells the actor of a panic, because it would otherwise wait for the rest of its stream for ever.
+async fn signal_panic(actor: Arc<dyn LinkEnd>, mut feeding: BoxFuture<'static, ()>) {
+    if let Err(reason) = poll_fn(|task| panics::poll_caught(feeding.as_mut(), task)).await {
+        let signal = ExitSignal {
+            via: Via::Incarnation(actor.header().incarnation()),
+            actor: actor.header().id,
+            reason,
+        };
+        actor.deliver_exit(signal);
+    }
+}
+
+/// The way of one attachment into its actor's mailbox.
+struct Feed<A: Actor> {
+    cell: Arc<ActorCell<A>>,
+    source: Arc<Source>,
+}
+
+impl<A: Actor> Feed<A> {
+    /// Sends a message when there is room. Returns false if the incarnation takes no more.
+    async fn send(&self, envelope: A::Envelope) -> bool {
+        let Ok(place) = self.source.window.places.acquire().await else {
+            return false;
+        };
+        // The ticket gives the place back.
+        place.forget();
+        let ext = Some(PoolBox::new(MessageExt {
+            // With the actor's own token, a hold would take the message for work that has begun.
+            token: FencingToken::NONE,
+            stamp: self.cell.stamp(),
+            incarnation: 0,
+            bounce: None,
+            once: None,
+            pipe: None,
+            ticket: Some(Ticket(Arc::clone(&self.source))),
+        }));
+        let item = MessageNode::new(Item::Message { envelope, ext });
+        match self.cell.send(item) {
+            Ok(()) => {}
+            Err((NoRoom::Full, item)) => ActorCell::send_granted(self.cell.reserve().await, item),
+            Err((NoRoom::Gone, _)) => return false,
+        }
+        true
+    }
+}
+
+/// The share of a mailbox that the attachments of one incarnation may fill.
+pub(super) struct Window {
+    places: Semaphore,
+    /// The streams that are not over, or whose last item is still in the mailbox.
+    streams: AtomicUsize,
+}
+
+impl Window {
+    fn new(bound: usize) -> Arc<Self> {
+        // A quarter, because a mailbox also counts up to as many messages that have been handled.
+        let places = Semaphore::new((bound / 4).clamp(1, WINDOW_MAX));
+        let streams = AtomicUsize::new(0);
+        Arc::new(Self { places, streams })
+    }
+
+    pub(super) fn has_streams(&self) -> bool {
+        self.streams.load(Ordering::SeqCst) > 0
+    }
+
+    /// Makes all tickets invalid, and lets no attachment send again.
+    pub(super) fn close(&self) {
+        self.places.close();
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SourceKind {
+    Stream,
+    Interval,
+}
+
+/// The state of one attachment, which its task shares with its messages.
+struct Source {
+    window: Arc<Window>,
+    kind: SourceKind,
+    is_cancelled: AtomicBool,
+    /// Notified when the message of an interval has left the mailbox.
+    taken: Notify,
+}
+
+impl Source {
+    fn new(window: &Arc<Window>, kind: SourceKind) -> Arc<Self> {
+        if kind == SourceKind::Stream {
+            window.streams.fetch_add(1, Ordering::SeqCst);
+        }
+        Arc::new(Self {
+            window: Arc::clone(window),
+            kind,
+            is_cancelled: AtomicBool::new(false),
+            taken: Notify::new(),
+        })
+    }
+
+    #[inline]
+    fn is_over(&self) -> bool {
+        self.is_cancelled.load(Ordering::SeqCst) || self.window.places.is_closed()
+    }
+}
+
+impl Drop for Source {
+    fn drop(&mut self) {
+        if self.kind == SourceKind::Stream {
+            self.window.streams.fetch_sub(1, Ordering::SeqCst);
+        }
+    }
+}
+
+/// The place of one message in the window of its actor.
+pub(crate) struct Ticket(Arc<Source>);
+
+impl Ticket {
+    /// Returns whether the message must not be handled any more.
+    #[inline]
+    pub(crate) fn is_void(&self) -> bool {
+        self.0.is_over() && !ActorMutation::HandlesVoidItems.is_planted()
+    }
+
+    /// Returns whether nothing is lost with the message: it is a tick, or was cancelled.
+    pub(crate) fn is_dispensable(&self) -> bool {
+        self.0.kind == SourceKind::Interval || self.0.is_cancelled.load(Ordering::SeqCst)
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        self.0.window.places.add_permits(1);
+        if self.0.kind == SourceKind::Interval {
+            self.0.taken.notify_one();
+        }
+    }
+}

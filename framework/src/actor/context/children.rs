@@ -1,0 +1,161 @@
+//! The children that an incarnation owns, and that never outlive it.
+//!
+//! An owned child is a temporary child of the root, which starts it, kills it after its `shutdown`
+//! time and finds it stuck like any other. The owner only monitors it, and asks for its end.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::Arc;
+
+use tokio::sync::oneshot;
+use tokio::time::sleep;
+
+use super::Context;
+use crate::actor::Actor;
+use crate::actor::durable::pipeline;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::start::child::Child;
+use crate::actor::start::spec::Spec;
+use crate::actor::start::start_error::StartError;
+use crate::actor::system::{Starting, System};
+use crate::actor::turn::sends;
+use crate::header::monitor::MonitorId;
+use crate::header::policy::{Restart, Shutdown};
+use crate::header::signals::Signal;
+use crate::header::{Header, HeaderRef, Owner, Parent};
+use crate::mutations::ActorMutation;
+
+impl<A: Actor> Context<A> {
+    /// Starts an actor or a supervisor that this incarnation owns, and waits until it has started.
+    ///
+    /// The child is never restarted, whatever its spec says, and its failure does not end this
+    /// actor. For restarts, make the child a supervisor. When the child ends, the `#[down]` hook
+    /// gets a [`Down`](crate::Down) with its true reason, however early that is.
+    ///
+    /// The child never outlives this incarnation. All children are stopped at once: after this
+    /// actor's `#[stopped]`, which can still call them, and before its next `#[init]`, also at a
+    /// reinitialisation. Each has its own `shutdown` time, within that of this actor. A kill of
+    /// this actor kills them. Children do not keep this actor from ending as idle.
+    ///
+    /// The requests of a child never reach a successor of this incarnation. Once this actor is
+    /// ending, they fail instead of waiting for it.
+    ///
+    /// # Errors
+    /// The child did not start, and no `Down` follows. See [`StartError`]: an actor with a lease
+    /// gets [`OwnerHasLease`](StartError::OwnerHasLease), and all get
+    /// [`SystemDown`](StartError::SystemDown) once a shutdown has begun.
+    ///
+    /// # Cancel safety
+    /// When this future is dropped, the child may start nevertheless, and is then owned.
+    pub async fn spawn_child<S: Spec>(
+        &mut self,
+        mut spec: S,
+    ) -> Result<ActorRef<S::Actor>, StartError> {
+        if self.cell.header.lease().is_some() {
+            return Err(StartError::OwnerHasLease);
+        }
+        sends::note();
+        if let Some(flushing) = pipeline::flush() {
+            flushing.await.map_err(StartError::not_saved)?;
+        }
+        if spec.policy().restart != Restart::Temporary {
+            spec.policy_mut().restart = Restart::Temporary;
+        }
+        let (actor, child) = spec.build(self.system(), None)?.into_parts();
+        let (monitor, starting) = self.start_child(child);
+        let started = starting.finished().await;
+        if started.is_err() {
+            self.take_monitor(monitor);
+        }
+        started.map(|()| actor)
+    }
+
+    fn start_child(&mut self, child: Arc<dyn Child>) -> (MonitorId, Starting) {
+        let (cell, monitor) = (Arc::clone(&self.cell), MonitorId::next());
+        let watcher = self.watcher(monitor, child.header().id);
+        child.header().monitor_before_start(watcher.awaiting_end());
+        let make = || OwnedChildren::new(&cell.header_ref(), cell.policy().shutdown);
+        let children = self.dependents().children.get_or_insert_with(make);
+        (monitor, children.start(monitor, child, cell.system()))
+    }
+}
+
+/// The children of one incarnation.
+pub(super) struct OwnedChildren {
+    /// The children whose `Down` the owner has not handled, by their monitors.
+    children: BTreeMap<MonitorId, Arc<dyn Child>>,
+    parent: Arc<Parent>,
+    owner: Arc<Owner>,
+    /// The `shutdown` setting of the owner.
+    shutdown: Shutdown,
+}
+
+impl OwnedChildren {
+    fn new(header: &HeaderRef, shutdown: Shutdown) -> Self {
+        let (parent, owner) = Parent::owning(header);
+        Self {
+            children: BTreeMap::new(),
+            parent,
+            owner,
+            shutdown,
+        }
+    }
+
+    fn start(&mut self, monitor: MonitorId, child: Arc<dyn Child>, system: &System) -> Starting {
+        let (reply, answer) = oneshot::channel();
+        self.children.insert(monitor, Arc::clone(&child));
+        (system.root()).add_owned(Arc::clone(&child), &self.parent, reply);
+        Starting::new(system, child, answer)
+    }
+
+    /// Forgets the child of this monitor. Returns whether there was one.
+    pub(super) fn remove(&mut self, monitor: MonitorId) -> bool {
+        self.children.remove(&monitor).is_some()
+    }
+
+    /// Stops all children, and waits until each has ended or is given up as stuck.
+    pub(super) async fn end(&mut self, owner: &Header, system: &System) {
+        self.owner.end();
+        let mut headers = Vec::with_capacity(self.children.len());
+        for (monitor, child) in &self.children {
+            child.header().demonitor(*monitor);
+            headers.push(child.header_ref());
+        }
+        if ActorMutation::LeavesChildren.is_planted() {
+            return;
+        }
+        let is_killed = owner.signals.signal() == Some(Signal::Kill);
+        let mut must_kill = is_killed || self.shutdown == Shutdown::Kill;
+        if !must_kill {
+            let ended = pin!(system.root().stop_owned(&headers, Signal::Shutdown));
+            must_kill = tokio::select! {
+                biased;
+                () = ended => false,
+                _ = owner.signals.wait(Signal::Kill) => true,
+                () = time_is_over(self.shutdown) => true,
+            };
+        }
+        if must_kill {
+            system.root().stop_owned(&headers, Signal::Kill).await;
+        }
+        self.children.clear();
+    }
+}
+
+impl Drop for OwnedChildren {
+    /// Kills the children of an owner that has no orderly end, as when its runtime is dropped.
+    fn drop(&mut self) {
+        self.owner.end();
+        for child in self.children.values() {
+            child.signal(Signal::Kill);
+        }
+    }
+}
+
+async fn time_is_over(shutdown: Shutdown) {
+    match shutdown {
+        Shutdown::After(time) => sleep(time).await,
+        Shutdown::Kill => {}
+        Shutdown::Infinity => std::future::pending().await,
+    }
+}

@@ -1,0 +1,46 @@
+//! [`Dependents`]: the attachments, children and threads of an incarnation, and their end.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::attached::Window;
+use super::children::OwnedChildren;
+use super::threads::ActorThreads;
+use crate::actor::system::System;
+use crate::header::Header;
+
+/// The parts of an incarnation that run beside it, other than its plain tasks. Few actors have any.
+#[derive(Default)]
+pub(super) struct Dependents {
+    pub(super) window: Option<Arc<Window>>,
+    pub(super) children: Option<OwnedChildren>,
+    pub(super) threads: ActorThreads,
+    /// The beginning of the newest pipe or source, if the system was shutting down by then.
+    pub(super) late_work: Option<Instant>,
+}
+
+impl Dependents {
+    pub(super) fn close_window(&self) {
+        if let Some(window) = &self.window {
+            window.close();
+        }
+    }
+
+    /// Ends the children and the threads, and waits for them.
+    ///
+    /// # Cancel safety
+    /// A kill may drop this future during a reinitialisation. Another call then goes on.
+    pub(super) async fn end(&mut self, header: &Header, system: &System) {
+        if let Some(children) = &mut self.children {
+            children.end(header, system).await;
+        }
+        self.threads.end(header).await;
+    }
+}
+
+impl Drop for Dependents {
+    fn drop(&mut self) {
+        self.close_window();
+    }
+}
