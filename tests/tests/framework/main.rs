@@ -6,6 +6,7 @@
 pub mod actors;
 pub mod built_in;
 pub mod conversion;
+pub mod everyday;
 pub mod gen_server;
 pub mod generics;
 pub mod macros;
