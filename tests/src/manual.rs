@@ -57,6 +57,9 @@ mod program {}
 #[doc = include_str!("../../docs/how-to/reminders.md")]
 mod reminders {}
 
+#[doc = include_str!("../../docs/how-to/sockets.md")]
+mod sockets {}
+
 #[doc = include_str!("../../docs/how-to/streams.md")]
 mod streams {}
 
