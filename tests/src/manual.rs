@@ -12,6 +12,9 @@ mod message {}
 #[doc = include_str!("../../macros/docs/supervisor.md")]
 mod supervisor {}
 
+#[doc = include_str!("../../docs/start/coming-from.md")]
+mod coming_from {}
+
 #[doc = include_str!("../../docs/concepts/actors.md")]
 mod actors {}
 
