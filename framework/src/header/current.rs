@@ -37,6 +37,8 @@ struct ActorFrame {
     header: NonNull<Header>,
     incarnation: u64,
     role: Role,
+    /// Whether the requests of this code are counted for a call with a key.
+    is_counted: bool,
 }
 
 /// The kind of code that runs on behalf of an actor.
@@ -88,6 +90,7 @@ pub(crate) fn enter<W: ActingActor, R>(actor: &W, f: impl FnOnce() -> R) -> R {
         header: NonNull::from(header),
         incarnation: header.incarnation(),
         role: Role::Turn,
+        is_counted: false,
     };
     enter_frame(frame, f)
 }
@@ -196,6 +199,7 @@ impl Current {
             header: NonNull::from(&*self.header),
             incarnation: self.incarnation,
             role,
+            is_counted: false,
         }
     }
 
@@ -281,20 +285,43 @@ pub(crate) fn with_pipelined<R>(is_pipelined: bool, f: impl FnOnce() -> R) -> R 
     }
 }
 
-/// Returns the only incarnation of `target` that a request of the caller may reach, or 0 for any.
-/// `pinned` is the incarnation of the ref, or 0.
+/// True within [`counted`], but not in other actors that run within it.
 #[inline]
-pub(crate) fn pin_for(target: &Header, pinned: u64) -> u64 {
-    match with(|header, frame| frame.role == Role::Task || header.is_owned()) {
-        Some(true) if pinned == 0 => pin_of_dependent(target),
-        _ => pinned,
+pub(crate) fn is_counted() -> bool {
+    with(|_, frame| frame.is_counted).unwrap_or(false)
+}
+
+/// Runs `f` as a part of the present turn, in which [`is_counted`] is true.
+pub(crate) fn counted<R>(f: impl FnOnce() -> R) -> R {
+    let is_counted = true;
+    // The maker of the outer frame borrows the actor until after this has returned.
+    match with(|_, frame| frame) {
+        Some(outer) => enter_frame(
+            ActorFrame {
+                is_counted,
+                ..outer
+            },
+            f,
+        ),
+        None => f(),
     }
 }
 
+/// True in a task, a thread or an owned child, whose requests may need a [pin](pin_for).
+#[inline]
+pub(crate) fn is_dependent() -> bool {
+    with(|header, frame| frame.role == Role::Task || header.is_owned()).unwrap_or(false)
+}
+
+/// Returns the only incarnation of `target` that a request of the caller may reach, or 0 for any.
+/// `pinned` is the incarnation of the ref, or 0.
 #[cold]
-fn pin_of_dependent(target: &Header) -> u64 {
+pub(crate) fn pin_for(target: &Header, pinned: u64) -> u64 {
     /// No incarnation has this number, so the request fails with `Gone` and fills no mailbox.
     const ENDED: u64 = u64::MAX;
+    if pinned != 0 {
+        return pinned;
+    }
     let life = target.life.load();
     let pin = with(|header, frame| match header.owner(target.id) {
         Some(owner) if owner.has_ended() => Some(ENDED),

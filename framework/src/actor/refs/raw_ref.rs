@@ -130,7 +130,7 @@ impl<A: Actor> RawRef<A> {
     /// Returns this ref with the [pin](current::pin_for) of a caller that depends on its actor.
     #[inline]
     pub(crate) fn pinned_for_caller(&self) -> Option<Self> {
-        let To::Local(cell) = &self.to else {
+        let (To::Local(cell), true) = (&self.to, current::is_dependent()) else {
             return None;
         };
         let incarnation = current::pin_for(&cell.header, self.incarnation);
@@ -305,7 +305,10 @@ impl<A: Actor> RawRef<A> {
         enveloped: impl FnOnce(T) -> A::Envelope,
         token: FencingToken,
     ) -> Result<(), CastError<A::Message>> {
-        let incarnation = current::pin_for(&cell.header, self.incarnation);
+        let mut incarnation = self.incarnation;
+        if current::is_dependent() {
+            incarnation = current::pin_for(&cell.header, incarnation);
+        }
         if incarnation != 0 && !cell.header.is_incarnation_alive(incarnation) {
             return Err(not_sent::<A>(NoRoom::Gone, enveloped(content)));
         }

@@ -42,10 +42,14 @@ pub(crate) fn cast_now<M: Method>(
     to.cast(method_of::<M>(message))
 }
 
+fn lacks_room<T>(error: &CastError<T>) -> bool {
+    matches!(error, CastError::Full(_) | CastError::Overloaded(_))
+}
+
 /// Logs a cast that was refused for lack of room.
 #[cold]
 pub(crate) fn log_if_full<T>(error: &CastError<T>, actor: &str, method: Option<&str>) {
-    if matches!(error, CastError::Full(_) | CastError::Overloaded(_)) {
+    if lacks_room(error) {
         log_full(actor, method);
     }
 }
@@ -84,29 +88,25 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
         Self(State::Ready(request))
     }
 
-    /// Sends the message at the first poll. `None` when the cast has to wait for room.
+    /// Sends the message at the first poll. Otherwise returns false, and leaves the rest and any
+    /// error to [`wait`](Self::wait).
     #[inline]
-    fn send_now(&mut self, cx: &mut Context<'_>) -> Poll<Option<CastResult<M::Actor>>> {
+    fn send_now(&mut self, cx: &mut Context<'_>) -> Poll<bool> {
         // A loop of casts yields now and then, however much room there is.
         ready!(budget::poll_charge(cx, CAST));
         let State::Ready(request) = std::mem::replace(&mut self.0, State::Done) else {
-            return Poll::Ready(None);
+            return Poll::Ready(false);
         };
         let (to, method, timeout) = request.into_parts();
         sends::note();
-        if let Some(flushing) = pipeline::flush() {
-            self.0 = State::Waiting(send_after(flushing, to, method, timeout));
-            return Poll::Ready(None);
-        }
-        Poll::Ready(match to.cast(method) {
-            Ok(()) => Some(Ok(())),
-            Err(error @ (CastError::Full(_) | CastError::Overloaded(_))) => {
-                let waiting = send_when_room(to, error, cast_now::<M>, timeout);
-                self.0 = State::Waiting(PooledFuture::new(waiting));
-                None
-            }
-            Err(other) => Some(Err(other)),
-        })
+        self.0 = State::Waiting(if let Some(flushing) = pipeline::flush() {
+            send_after(flushing, to, method, timeout)
+        } else if let Err(error) = to.cast(method) {
+            PooledFuture::new(send_when_room(to, error, cast_now::<M>, timeout))
+        } else {
+            return Poll::Ready(true);
+        });
+        Poll::Ready(false)
     }
 
     #[cold]
@@ -128,10 +128,8 @@ impl<M: Method> Future for CastWhenRoom<'_, M> {
     #[inline]
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<CastResult<M::Actor>> {
         let this = self.get_mut();
-        if matches!(this.0, State::Ready(_))
-            && let Some(sent) = ready!(this.send_now(cx))
-        {
-            return Poll::Ready(sent);
+        if matches!(this.0, State::Ready(_)) && ready!(this.send_now(cx)) {
+            return Poll::Ready(Ok(()));
         }
         this.wait(cx)
     }
@@ -165,14 +163,17 @@ fn send_after<M: Method>(
     })
 }
 
-/// Sends the message of a cast that has found no room. A redirected ref may lead to another
-/// location after each wait.
+/// Sends the message of a failed cast again, if it has only found no room. A redirected ref may
+/// lead to another location after each wait.
 async fn send_when_room<A: Actor>(
     to: &RawRef<A>,
     mut error: CastError<A::Message>,
     cast: CastNow<A>,
     timeout: Duration,
 ) -> CastResult<A> {
+    if !lacks_room(&error) {
+        return Err(error);
+    }
     let deadline = Instant::now() + timeout.min(LONGEST);
     loop {
         let located = to.pinned_for_caller().unwrap_or_else(|| to.located());
@@ -194,7 +195,7 @@ async fn send_when_room<A: Actor>(
             return Err(error);
         };
         error = match cast(to, error.into_message()) {
-            Err(error @ (CastError::Full(_) | CastError::Overloaded(_))) => error,
+            Err(error) if lacks_room(&error) => error,
             sent => return sent,
         };
         drop(room);

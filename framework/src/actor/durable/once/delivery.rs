@@ -256,7 +256,7 @@ async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDelivery>) {
         turn.begin(call.delivery(), earlier);
     }
     if !matches!(&call.attempt, ReceivedAttempt::Durable(it) if it.is_release) {
-        let has_sent = sends::has_sent(actor.cx().header().id, run_message(actor)).await;
+        let has_sent = sends::has_sent(run_message(actor)).await;
         if let Some(turn) = actor.cx().turn().filter(|_| !call.is_durable()) {
             turn.facts.may_be_retried = turn.asks_for_retry && !has_sent;
         }
