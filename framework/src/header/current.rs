@@ -16,7 +16,7 @@ use std::ptr::NonNull;
 use crate::header::deadlock::{Callee, WaitEdge};
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::RefName;
-use crate::header::{Header, HeaderRef};
+use crate::header::{Header, HeaderRef, pins};
 use crate::id::ActorId;
 use crate::lease::Lease;
 use crate::lease::fencing::FencingToken;
@@ -313,26 +313,21 @@ pub(crate) fn is_dependent() -> bool {
     with(|header, frame| frame.role == Role::Task || header.is_owned()).unwrap_or(false)
 }
 
-/// Returns the only incarnation of `target` that a request of the caller may reach, or 0 for any.
-/// `pinned` is the incarnation of the ref, or 0.
+/// Returns the [pin](super::pins) for a request of the caller to `target`. `pinned` is that of the
+/// ref.
 #[cold]
 pub(crate) fn pin_for(target: &Header, pinned: u64) -> u64 {
-    /// No incarnation has this number, so the request fails with `Gone` and fills no mailbox.
-    const ENDED: u64 = u64::MAX;
-    if pinned != 0 {
+    if pinned != 0 || ActorMutation::PinsNoDependent.is_planted() {
         return pinned;
     }
-    let life = target.life.load();
     let pin = with(|header, frame| match header.owner(target.id) {
-        Some(owner) if owner.has_ended() => Some(ENDED),
-        Some(_) => Some(life.incarnation()),
-        None => (header.id == target.id && frame.role == Role::Task).then_some(frame.incarnation),
+        Some(owner) => pins::of_child(&owner, target),
+        None if header.id == target.id && frame.role == Role::Task => {
+            pins::of_task(frame.incarnation, target)
+        }
+        None => 0,
     });
-    match pin.flatten() {
-        _ if ActorMutation::PinsNoDependent.is_planted() => 0,
-        Some(_) if life.is_stopping() => ENDED,
-        pin => pin.unwrap_or(0),
-    }
+    pin.unwrap_or(0)
 }
 
 /// True if `actor` owns the caller, and only waits for the end of its children.

@@ -129,8 +129,9 @@ pub(crate) enum Via {
     Link(LinkId),
     /// The incarnation with this number. The signal was sent without a link.
     Incarnation(u64),
-    /// None. The signal only tells a [drain](crate::System::drain) that its turn has come.
-    Drain(oneshot::Sender<()>),
+    /// Whichever incarnation finds it. This is the mark of a [drain](crate::System::drain), which
+    /// ends no actor, and is answered with the number of that incarnation.
+    Drain(oneshot::Sender<u64>),
 }
 
 /// The cell of a linked actor, without its type.

@@ -8,7 +8,7 @@
 //! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
 //! label, header_ref    its name in reports; references to a header
 //! busy, open_work      its part in holds and in admission; the work that its stop waits for
-//! eviction             the request that it should end before its idle time is over
+//! eviction, pins       the request to end before the idle time; the incarnation of a message
 //! address, ref_name    its number and its name for other nodes
 //! ```
 //!
@@ -34,6 +34,7 @@ pub(crate) mod monitor;
 pub(crate) mod open_work;
 pub(crate) mod panics;
 mod parent;
+mod pins;
 pub(crate) mod policy;
 pub(crate) mod ref_name;
 pub(crate) mod signals;
@@ -70,8 +71,7 @@ pub(crate) struct Header {
     lease: Option<Box<HeldLease>>,
     pub(crate) life: Life,
     pub(crate) signals: ControlSignals,
-    /// Whether the current handler has ever waited for a call: see [`waits`](Self::waits). Written
-    /// and read by the holder of the turn.
+    /// Whether the current handler has ever [waited](Self::waits). Only the turn's holder uses it.
     has_waited: AtomicBool,
     /// Whether the actor, or a supervisor above it, has an [`Owner`]. Set before the first start.
     is_owned: AtomicBool,

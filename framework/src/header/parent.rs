@@ -2,7 +2,7 @@
 //! lease, and to keep its messages from the next incarnation of its owner.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use tokio::sync::Notify;
 
@@ -23,10 +23,13 @@ pub(crate) struct Parent {
     pub(crate) lease_expired: Notify,
 }
 
-/// An incarnation that has [spawned children](crate::Context::spawn_child).
+/// A state that has [spawned children](crate::Context::spawn_child), until its incarnation ends or
+/// it is reinitialised.
 #[derive(Debug)]
 pub(crate) struct Owner {
     actor: ActorId,
+    /// Unique in this process.
+    pub(super) number: u64,
     has_ended: AtomicBool,
 }
 
@@ -37,13 +40,20 @@ impl Parent {
 
     /// Returns the parent of the children that the present incarnation of an actor owns.
     pub(crate) fn owning(header: &HeaderRef) -> (Arc<Self>, Arc<Owner>) {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
         let owner = Arc::new(Owner {
+            number: NEXT.fetch_add(1, Ordering::Relaxed),
             actor: header.id,
             has_ended: AtomicBool::new(false),
         });
         let mut parent = Self::below(header, false);
         parent.owners.push(Arc::clone(&owner));
         (Arc::new(parent), owner)
+    }
+
+    /// Returns the number of owners above the children.
+    pub(crate) fn depth(&self) -> usize {
+        self.owners.len()
     }
 
     fn below(header: &HeaderRef, is_root: bool) -> Self {

@@ -1,39 +1,32 @@
 //! Attached streams and intervals: tasks that feed one incarnation with messages.
 //!
-//! Each such message has a [`Ticket`], which takes a place in the actor's [`Window`] until the
-//! message leaves the mailbox. The message loop refuses a message whose attachment was cancelled,
-//! or whose window was closed by a restart or a reinitialisation.
+//! Their [window](super::window) bounds those messages, and keeps them from any later state.
 
 use std::fmt;
 use std::future::poll_fn;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
 use futures_core::Stream;
-use tokio::sync::{Notify, Semaphore};
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep};
 
+use super::window::{Source, SourceKind, Window};
 use super::{Context, TooManyTasks};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt};
-use crate::actor::cell::{ActorCell, NoRoom};
+use crate::actor::cell::{ActorCell, NoRoom, refuse};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::ReplyPort;
-use crate::actor::request::{LONGEST, Method, Request};
+use crate::actor::request::{LONGEST, Method, Refusal, Request};
 use crate::header::link::{ExitSignal, LinkEnd, Via};
 use crate::header::panics;
 use crate::lease::fencing::FencingToken;
-use crate::mutations::ActorMutation;
 use crate::runtime::erased::{BoxFuture, erased};
 use crate::runtime::mailbox::MessageNode;
 use crate::runtime::memory::pool_box::PoolBox;
-
-/// The most messages of all attachments of an actor that wait in its mailbox.
-const WINDOW_MAX: usize = 32;
 
 /// The shortest period, which is the resolution of tokio's timers.
 const PERIOD_MIN: Duration = Duration::from_millis(1);
@@ -51,7 +44,7 @@ impl Attachment {
     /// not even those in the mailbox or the final `None`.
     pub fn cancel(&self) {
         if let Some(source) = self.source.upgrade() {
-            source.is_cancelled.store(true, Ordering::SeqCst);
+            source.cancel();
         }
         self.task.abort();
     }
@@ -74,7 +67,8 @@ impl<A: Actor> Context<A> {
     /// The stream belongs to this incarnation. It is dropped when the actor ends or is
     /// reinitialised, and never delays a shutdown. Items that wait in the mailbox then are
     /// [undelivered](Actor::undelivered), and no successor gets them. An open stream keeps the
-    /// actor from ending as idle.
+    /// actor from ending as idle. A [drain](crate::System::drain) drops the stream, and lets the
+    /// actor handle all items that were taken from it.
     ///
     /// A panic of the stream or of the closure reaches the actor as an [exit
     /// signal](ActorRef::exit), and so ends it unless it traps exits.
@@ -113,17 +107,21 @@ impl<A: Actor> Context<A> {
         S: Stream<Item: Send> + Send + 'static,
         M: Method<Actor = A>,
     {
-        let (me, feed) = (self.me(), self.feed(SourceKind::Stream));
+        let (me, mut feed) = (self.me(), self.feed(SourceKind::Stream));
         let source = Arc::downgrade(&feed.source);
         let items = async move {
-            let mut stream = pin!(stream);
+            let (mut stream, window) = (pin!(stream), Arc::clone(&feed.source.window));
+            let mut drain = pin!(window.drain_begins());
             loop {
                 // A stream that outlives the incarnation keeps its further items for the next one.
                 let next = poll_fn(|task| {
-                    if feed.source.is_over() {
+                    if feed.source.is_over() || window.is_draining() {
                         return Poll::Ready(None);
                     }
-                    stream.as_mut().poll_next(task).map(Some)
+                    match stream.as_mut().poll_next(task) {
+                        Poll::Pending => drain.as_mut().poll(task).map(|()| None),
+                        item @ Poll::Ready(_) => item.map(Some),
+                    }
                 });
                 let Some(item) = next.await else { return };
                 let is_last = item.is_none();
@@ -151,7 +149,7 @@ impl<A: Actor> Context<A> {
         period: Duration,
         mut message: impl FnMut(&ActorRef<A>) -> Request<'_, M> + Send + 'static,
     ) -> Result<Attachment, TooManyTasks> {
-        let (me, feed) = (self.me(), self.feed(SourceKind::Interval));
+        let (me, mut feed) = (self.me(), self.feed(SourceKind::Interval));
         let source = Arc::downgrade(&feed.source);
         let (began, period) = (Instant::now(), period.clamp(PERIOD_MIN, LONGEST));
         let ticks = async move {
@@ -171,9 +169,13 @@ impl<A: Actor> Context<A> {
     fn feed(&mut self, kind: SourceKind) -> Feed<A> {
         let cell = Arc::clone(&self.cell);
         let (_, bound) = cell.mailbox().filled();
-        let window = &mut self.dependents().window;
-        let source = Source::new(window.get_or_insert_with(|| Window::new(bound)), kind);
-        Feed { cell, source }
+        let make = || Window::new(Arc::downgrade(&cell) as _, bound);
+        let source = Source::new(self.dependents().window.get_or_insert_with(make), kind);
+        Feed {
+            cell,
+            source,
+            unsent: None,
+        }
     }
 
     fn spawn_attachment(
@@ -207,16 +209,21 @@ async fn signal_panic(actor: Arc<dyn LinkEnd>, mut feeding: BoxFuture<'static, (
 struct Feed<A: Actor> {
     cell: Arc<ActorCell<A>>,
     source: Arc<Source>,
+    /// The message that waits for room. The drop reports its loss.
+    unsent: Option<A::Envelope>,
 }
 
 impl<A: Actor> Feed<A> {
     /// Sends a message when there is room. Returns false if the incarnation takes no more.
-    async fn send(&self, envelope: A::Envelope) -> bool {
-        let Ok(place) = self.source.window.places.acquire().await else {
+    async fn send(&mut self, envelope: A::Envelope) -> bool {
+        self.unsent = Some(envelope);
+        let Some(ticket) = self.source.ticket().await else {
             return false;
         };
-        // The ticket gives the place back.
-        place.forget();
+        let room = match self.cell.room() {
+            Err(NoRoom::Full) => Some(self.cell.reserve().await),
+            Ok(()) | Err(NoRoom::Gone) => None,
+        };
         let ext = Some(PoolBox::new(MessageExt {
             // With the actor's own token, a hold would take the message for work that has begun.
             token: FencingToken::NONE,
@@ -225,106 +232,29 @@ impl<A: Actor> Feed<A> {
             bounce: None,
             once: None,
             pipe: None,
-            ticket: Some(Ticket(Arc::clone(&self.source))),
+            ticket: Some(ticket),
         }));
-        let item = MessageNode::new(Item::Message { envelope, ext });
-        match self.cell.send(item) {
-            Ok(()) => {}
-            Err((NoRoom::Full, item)) => ActorCell::send_granted(self.cell.reserve().await, item),
-            Err((NoRoom::Gone, _)) => return false,
+        let envelope = self.unsent.take().expect("it was stored above");
+        let item = Item::Message { envelope, ext };
+        match room {
+            Some(room) => ActorCell::send_granted(room, MessageNode::new(item)),
+            // If another sender has just taken the last place, the item gets the next one.
+            None => self.cell.send_beyond(item),
         }
         true
     }
 }
 
-/// The share of a mailbox that the attachments of one incarnation may fill.
-pub(super) struct Window {
-    places: Semaphore,
-    /// The streams that are not over, or whose last item is still in the mailbox.
-    streams: AtomicUsize,
-}
-
-impl Window {
-    fn new(bound: usize) -> Arc<Self> {
-        // A quarter, because a mailbox also counts up to as many messages that have been handled.
-        let places = Semaphore::new((bound / 4).clamp(1, WINDOW_MAX));
-        let streams = AtomicUsize::new(0);
-        Arc::new(Self { places, streams })
-    }
-
-    pub(super) fn has_streams(&self) -> bool {
-        self.streams.load(Ordering::SeqCst) > 0
-    }
-
-    /// Makes all tickets invalid, and lets no attachment send again.
-    pub(super) fn close(&self) {
-        self.places.close();
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum SourceKind {
-    Stream,
-    Interval,
-}
-
-/// The state of one attachment, which its task shares with its messages.
-struct Source {
-    window: Arc<Window>,
-    kind: SourceKind,
-    is_cancelled: AtomicBool,
-    /// Notified when the message of an interval has left the mailbox.
-    taken: Notify,
-}
-
-impl Source {
-    fn new(window: &Arc<Window>, kind: SourceKind) -> Arc<Self> {
-        if kind == SourceKind::Stream {
-            window.streams.fetch_add(1, Ordering::SeqCst);
-        }
-        Arc::new(Self {
-            window: Arc::clone(window),
-            kind,
-            is_cancelled: AtomicBool::new(false),
-            taken: Notify::new(),
-        })
-    }
-
-    #[inline]
-    fn is_over(&self) -> bool {
-        self.is_cancelled.load(Ordering::SeqCst) || self.window.places.is_closed()
-    }
-}
-
-impl Drop for Source {
+impl<A: Actor> Drop for Feed<A> {
     fn drop(&mut self) {
-        if self.kind == SourceKind::Stream {
-            self.window.streams.fetch_sub(1, Ordering::SeqCst);
-        }
-    }
-}
-
-/// The place of one message in the window of its actor.
-pub(crate) struct Ticket(Arc<Source>);
-
-impl Ticket {
-    /// Returns whether the message must not be handled any more.
-    #[inline]
-    pub(crate) fn is_void(&self) -> bool {
-        self.0.is_over() && !ActorMutation::HandlesVoidItems.is_planted()
-    }
-
-    /// Returns whether nothing is lost with the message: it is a tick, or was cancelled.
-    pub(crate) fn is_dispensable(&self) -> bool {
-        self.0.kind == SourceKind::Interval || self.0.is_cancelled.load(Ordering::SeqCst)
-    }
-}
-
-impl Drop for Ticket {
-    fn drop(&mut self) {
-        self.0.window.places.add_permits(1);
-        if self.0.kind == SourceKind::Interval {
-            self.0.taken.notify_one();
+        if let Some(envelope) = self.unsent.take().filter(|_| !self.source.is_dispensable()) {
+            refuse::<A>(
+                Item::Message {
+                    envelope,
+                    ext: None,
+                },
+                &Refusal::Gone,
+            );
         }
     }
 }

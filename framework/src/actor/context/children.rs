@@ -19,11 +19,16 @@ use crate::actor::start::spec::Spec;
 use crate::actor::start::start_error::StartError;
 use crate::actor::system::{Starting, System};
 use crate::actor::turn::sends;
-use crate::header::monitor::MonitorId;
+use crate::header::deadlock::Callee;
+use crate::header::monitor::{MonitorId, Watcher};
 use crate::header::policy::{Restart, Shutdown};
 use crate::header::signals::Signal;
-use crate::header::{Header, HeaderRef, Owner, Parent};
+use crate::header::{Header, HeaderRef, Owner, Parent, current};
 use crate::mutations::ActorMutation;
+use crate::runtime::lock::Mutex;
+
+/// The most owners above an actor. Paths, trees and pins look at all of them.
+const OWNERS_MAX: usize = 256;
 
 impl<A: Actor> Context<A> {
     /// Starts an actor or a supervisor that this incarnation owns, and waits until it has started.
@@ -38,7 +43,8 @@ impl<A: Actor> Context<A> {
     /// this actor kills them. Children do not keep this actor from ending as idle.
     ///
     /// The requests of a child never reach a successor of this incarnation. Once this actor is
-    /// ending, they fail instead of waiting for it.
+    /// ending, they fail instead of waiting for it. The child's `#[init]` can cast to this actor,
+    /// but a call would be a deadlock.
     ///
     /// # Errors
     /// The child did not start, and no `Down` follows. See [`StartError`]: an actor with a lease
@@ -58,10 +64,15 @@ impl<A: Actor> Context<A> {
         if let Some(flushing) = pipeline::flush() {
             flushing.await.map_err(StartError::not_saved)?;
         }
+        if self.children().parent.depth() > OWNERS_MAX {
+            return Err(StartError::TooManyOwners);
+        }
         if spec.policy().restart != Restart::Temporary {
             spec.policy_mut().restart = Restart::Temporary;
         }
         let (actor, child) = spec.build(self.system(), None)?.into_parts();
+        // A start that calls this actor is then reported as a deadlock.
+        let _edge = current::wait_for(|| Callee::Local(child.header_ref()), "init");
         let (monitor, starting) = self.start_child(child);
         let started = starting.finished().await;
         if started.is_err() {
@@ -71,19 +82,32 @@ impl<A: Actor> Context<A> {
     }
 
     fn start_child(&mut self, child: Arc<dyn Child>) -> (MonitorId, Starting) {
-        let (cell, monitor) = (Arc::clone(&self.cell), MonitorId::next());
+        let (system, monitor) = (self.system().clone(), MonitorId::next());
         let watcher = self.watcher(monitor, child.header().id);
         child.header().monitor_before_start(watcher.awaiting_end());
+        (monitor, self.children().start(monitor, child, &system))
+    }
+
+    fn children(&mut self) -> &OwnedChildren {
+        let cell = Arc::clone(&self.cell);
         let make = || OwnedChildren::new(&cell.header_ref(), cell.policy().shutdown);
-        let children = self.dependents().children.get_or_insert_with(make);
-        (monitor, children.start(monitor, child, cell.system()))
+        self.dependents().children.get_or_insert_with(make)
+    }
+
+    /// Returns this state as its children know it, if it has ever had any.
+    pub(crate) fn as_owner(&self) -> Option<&Owner> {
+        let dependents = self.owned.as_ref()?.dependents.as_ref()?;
+        Some(&dependents.children.as_ref()?.owner)
     }
 }
 
 /// The children of one incarnation.
 pub(super) struct OwnedChildren {
     /// The children whose `Down` the owner has not handled, by their monitors.
-    children: BTreeMap<MonitorId, Arc<dyn Child>>,
+    children: Arc<Mutex<BTreeMap<MonitorId, Arc<dyn Child>>>>,
+    /// The owner's monitor of itself, which kills the children if the owner cannot stop them: it is
+    /// given up as stuck, or dropped with its runtime.
+    last_resort: MonitorId,
     parent: Arc<Parent>,
     owner: Arc<Owner>,
     /// The `shutdown` setting of the owner.
@@ -93,31 +117,40 @@ pub(super) struct OwnedChildren {
 impl OwnedChildren {
     fn new(header: &HeaderRef, shutdown: Shutdown) -> Self {
         let (parent, owner) = Parent::owning(header);
+        let children = Arc::new(Mutex::new(BTreeMap::<_, Arc<dyn Child>>::new()));
+        let (last_resort, left) = (MonitorId::next(), Arc::clone(&children));
+        let kill = move |_| {
+            let left = std::mem::take(&mut *left.lock());
+            left.values().for_each(|child| child.signal(Signal::Kill));
+        };
+        header.monitor(Watcher::new(last_resort, kill).awaiting_end());
         Self {
-            children: BTreeMap::new(),
+            children,
+            last_resort,
             parent,
             owner,
             shutdown,
         }
     }
 
-    fn start(&mut self, monitor: MonitorId, child: Arc<dyn Child>, system: &System) -> Starting {
+    fn start(&self, monitor: MonitorId, child: Arc<dyn Child>, system: &System) -> Starting {
         let (reply, answer) = oneshot::channel();
-        self.children.insert(monitor, Arc::clone(&child));
+        self.children.lock().insert(monitor, Arc::clone(&child));
         (system.root()).add_owned(Arc::clone(&child), &self.parent, reply);
         Starting::new(system, child, answer)
     }
 
     /// Forgets the child of this monitor. Returns whether there was one.
-    pub(super) fn remove(&mut self, monitor: MonitorId) -> bool {
-        self.children.remove(&monitor).is_some()
+    pub(super) fn remove(&self, monitor: MonitorId) -> bool {
+        let removed = self.children.lock().remove(&monitor);
+        removed.is_some()
     }
 
     /// Stops all children, and waits until each has ended or is given up as stuck.
-    pub(super) async fn end(&mut self, owner: &Header, system: &System) {
+    pub(super) async fn end(&self, owner: &Header, system: &System) {
         self.owner.end();
-        let mut headers = Vec::with_capacity(self.children.len());
-        for (monitor, child) in &self.children {
+        let mut headers = Vec::new();
+        for (monitor, child) in &*self.children.lock() {
             child.header().demonitor(*monitor);
             headers.push(child.header_ref());
         }
@@ -138,17 +171,7 @@ impl OwnedChildren {
         if must_kill {
             system.root().stop_owned(&headers, Signal::Kill).await;
         }
-        self.children.clear();
-    }
-}
-
-impl Drop for OwnedChildren {
-    /// Kills the children of an owner that has no orderly end, as when its runtime is dropped.
-    fn drop(&mut self) {
-        self.owner.end();
-        for child in self.children.values() {
-            child.signal(Signal::Kill);
-        }
+        owner.demonitor(self.last_resort);
     }
 }
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::attached::Window;
 use super::children::OwnedChildren;
 use super::threads::ActorThreads;
+use super::window::Window;
 use crate::actor::system::System;
 use crate::header::Header;
 
@@ -32,7 +32,7 @@ impl Dependents {
     /// # Cancel safety
     /// A kill may drop this future during a reinitialisation. Another call then goes on.
     pub(super) async fn end(&mut self, header: &Header, system: &System) {
-        if let Some(children) = &mut self.children {
+        if let Some(children) = &self.children {
             children.end(header, system).await;
         }
         self.threads.end(header).await;

@@ -109,7 +109,7 @@ impl<T: 'static> OnThread<T> {
     ///
     /// # Panics
     /// A panic of the job continues here. Also panics after the end of the incarnation that has
-    /// made the value.
+    /// made the value, and in a `#[stopped]` that follows a failed reinitialisation.
     ///
     /// # Cancel safety
     /// When this future is dropped, a job that has begun runs to its end. Any other never begins.

@@ -32,7 +32,7 @@ use crate::{metrics, trace};
 #[doc(hidden)]
 pub struct RawRef<A: Actor> {
     pub(crate) to: To<A>,
-    /// The incarnation that a pinned ref leads to. 0 for any.
+    /// The incarnation that a pinned ref leads to, or another pin. 0 for any.
     pub(crate) incarnation: u64,
 }
 
@@ -124,7 +124,7 @@ impl<A: Actor> RawRef<A> {
 
     /// Returns false when the ref is pinned to an incarnation that has ended.
     pub(crate) fn may_reach(&self, cell: &ActorCell<A>) -> bool {
-        self.incarnation == 0 || cell.header.is_incarnation_alive(self.incarnation)
+        cell.header.accepts(self.incarnation)
     }
 
     /// Returns this ref with the [pin](current::pin_for) of a caller that depends on its actor.
@@ -138,6 +138,11 @@ impl<A: Actor> RawRef<A> {
             to: To::Local(Arc::clone(cell)),
             incarnation,
         })
+    }
+
+    /// Returns the [present target](Self::located), with the pin of the caller.
+    pub(crate) fn located_for_caller(&self) -> Self {
+        self.pinned_for_caller().unwrap_or_else(|| self.located())
     }
 
     pub(crate) fn pin(&self) -> Self {
@@ -309,7 +314,7 @@ impl<A: Actor> RawRef<A> {
         if current::is_dependent() {
             incarnation = current::pin_for(&cell.header, incarnation);
         }
-        if incarnation != 0 && !cell.header.is_incarnation_alive(incarnation) {
+        if !cell.header.accepts(incarnation) {
             return Err(not_sent::<A>(NoRoom::Gone, enveloped(content)));
         }
         if let Err(no_room) = cell.room() {

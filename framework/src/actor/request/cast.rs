@@ -176,7 +176,7 @@ async fn send_when_room<A: Actor>(
     }
     let deadline = Instant::now() + timeout.min(LONGEST);
     loop {
-        let located = to.pinned_for_caller().unwrap_or_else(|| to.located());
+        let located = to.located_for_caller();
         if let (To::Local(cell), CastError::Full(_), None) = (&located.to, &error, held_by(to)) {
             if current::is(cell.header.id) {
                 // A handler that waits gives back the room of the messages that were handled. No

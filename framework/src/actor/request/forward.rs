@@ -32,7 +32,7 @@ impl<M: Method> Request<'_, M> {
     /// `quorate::forward`). For the port of a cast, the message is cast.
     ///
     /// The actor that forwards does not wait, and the call keeps its order among that actor's other
-    /// messages. It takes its place at once, even in a full mailbox, unless 65,536 messages wait
+    /// messages. It takes its place at once, even in a full mailbox, unless 16,384 messages wait
     /// for room there.
     ///
     /// # Panics
@@ -78,7 +78,11 @@ impl<M: Method> Request<'_, M> {
             return;
         };
         sends::note();
-        let (to, method, permission) = (self.to.clone(), self.method, pipeline::permission());
+        let to = self
+            .to
+            .pinned_for_caller()
+            .unwrap_or_else(|| self.to.clone());
+        let (method, permission) = (self.method, pipeline::permission());
         let progress = Arc::new(Progress::default());
         let shared = Arc::clone(&progress);
         let call = async move {

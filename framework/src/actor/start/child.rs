@@ -344,7 +344,7 @@ impl<A: Actor> Child for ActorCell<A> {
     }
 
     fn system_if_restart_is_default(&self) -> Option<&System> {
-        (!A::IS_RESTART_CHOSEN).then_some(self.system())
+        (!A::SAYS_PERMANENT).then_some(self.system())
     }
 
     fn close(&self) {

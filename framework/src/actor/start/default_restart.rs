@@ -7,12 +7,14 @@ use super::child::Child;
 use crate::actor::system::System;
 use crate::header::Header;
 use crate::header::exit::ExitReason;
+use crate::header::policy::Restart;
 
 /// Warns of the restart of a child that has stopped in order, once for each type of actor.
 pub(crate) fn warn_if_stopped(child: &dyn Child) {
     let header = child.header();
     // A cluster runs its actors for as long as they have a lease.
     if header.lease().is_none()
+        && child.policy().restart == Restart::Permanent
         && let Some(ExitReason::Normal | ExitReason::ShutdownWith(_)) = header.last_exit()
         && let Some(system) = child.system_if_restart_is_default()
         && is_first(system, header)
@@ -24,7 +26,8 @@ pub(crate) fn warn_if_stopped(child: &dyn Child) {
     }
 }
 
-/// Notes that the program has chosen `permanent` for an actor of this type.
+/// Notes that the program has chosen `permanent` for an actor of this type, by using up the one
+/// warning of that type.
 pub(super) fn silence(system: &System, header: &Header) {
     is_first(system, header);
 }

@@ -54,6 +54,9 @@ pub enum StartError {
     /// An actor with a lease has called [`spawn_child`](crate::Context::spawn_child). Its child
     /// could act beside the next holder of that lease.
     OwnerHasLease,
+    /// The child of [`spawn_child`](crate::Context::spawn_child) would have more than 256 owners
+    /// above it.
+    TooManyOwners,
 }
 
 impl StartError {
@@ -106,6 +109,9 @@ impl fmt::Display for StartError {
             Self::LeaseExpired => {
                 f.write_str("the actor did not start: the lease of the calling actor has expired")
             }
+            Self::TooManyOwners => f.write_str(
+                "the child would have more than 256 owners above it: let one actor own the whole chain",
+            ),
             Self::OwnerHasLease => f.write_str(
                 "an actor with a lease cannot own children, which could act beside its next \
                  instance: use a task, a keyed actor or a cluster supervisor",

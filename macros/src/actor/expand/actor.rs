@@ -54,7 +54,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             const NAME: &'static str = #name;
             const WIRE: ::core::option::Option<::quorate::__private::ActorWire<Self>> = #wire;
             const POLICY: ::quorate::Policy = #policy::POLICY;
-            const IS_RESTART_CHOSEN: bool = #policy::SAYS_PERMANENT;
+            const SAYS_PERMANENT: bool = #policy::SAYS_PERMANENT;
             const METHODS: &'static [&'static str] = &[#(#names),*];
             #state
             #renamed

@@ -1,11 +1,13 @@
 //! The children that an actor owns.
 
 use std::future::pending;
+use std::sync::mpsc;
 
 use quorate::StartError;
 use quorate::prelude::*;
 use quorate::testing::{Log, TestLease, settle};
-use tokio::time::{Instant, sleep};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::puppet::{Puppet, SECOND, on_stop, script, stage, stage_with, within};
 
@@ -153,7 +155,8 @@ async fn the_requests_of_a_child_neither_delay_its_parents_end_nor_reach_the_suc
     parent.item(None).await.unwrap();
     assert_eq!(began.elapsed().as_secs(), 1);
     let seen = log.take();
-    assert_eq!(seen[1..3], ["Err(Exited(Shutdown))", "false Err(Gone)"]);
+    assert_eq!(seen[0], "Err(Gone)");
+    assert_eq!(seen[1..3], ["puppet has stopped", "false Err(Gone)"]);
     assert_eq!(seen[3..], ["child has stopped", "puppet starts", "end"]);
 }
 
@@ -219,4 +222,47 @@ async fn no_child_starts_under_a_lease_or_during_a_shutdown() {
         (StartError::SystemDown, Ok(()))
     );
     assert_eq!(log.take(), ["puppet has stopped"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_children_of_a_stuck_parent_are_killed() {
+    let (system, parent, _) = stage_with(|spec| spec.shutdown(Shutdown::Kill)).await;
+    let child = child_of(&parent, "child").await;
+    let ((began, has_begun), (unblock, blocked)) = (oneshot::channel(), mpsc::channel::<()>());
+    let block = move || _ = (began.send(()), blocked.recv());
+    let block = script(move |_, _| Box::pin(async move { tokio::task::block_in_place(block) }));
+    parent.play(block).cast().unwrap();
+    has_begun.await.unwrap();
+    assert!(!system.terminate(&parent).await);
+    let ended = timeout(tests::PATIENCE / 4, ActorRef::gone(&child)).await;
+    drop(unblock);
+    assert_eq!(ended, Ok(ExitReason::Killed));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_start_that_calls_its_parent_is_named_a_deadlock() {
+    let (_system, parent, log) = stage().await;
+    let (called, shared) = (parent.clone(), log.clone());
+    let spec = ChildSpec::new_async(move || {
+        let (parent, log) = (called.clone(), shared.clone());
+        async move { parent.item(None).await.map(|()| Puppet::new("child", log)) }
+    });
+    let error = within!(parent, |_, cx| cx
+        .spawn_child::<ChildSpec<Puppet>>(spec)
+        .await
+        .unwrap_err());
+    assert!(error.to_string().contains("deadlock"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_chain_of_owners_has_a_limit() {
+    let (system, mut last, log) = stage().await;
+    for _ in 0..256 {
+        last = child_of(&last, "link").await;
+    }
+    let spec = Puppet::spec("link", log);
+    let error = within!(last, |_, cx| cx.spawn_child(spec).await.unwrap_err());
+    assert!(error.to_string().contains("256 owners"), "{error}");
+    assert_eq!(system.tree().await.to_string().lines().count(), 258);
+    system.shutdown().await.unwrap();
 }

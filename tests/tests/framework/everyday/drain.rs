@@ -1,10 +1,15 @@
 //! A drain handles the accepted messages, and then ends the actor.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::SeqCst;
+
 use futures_util::stream;
 use quorate::prelude::*;
-use tokio::time::timeout;
+use quorate::testing::settle;
+use tokio::time::{sleep, timeout};
 
-use super::puppet::{Puppet, SECOND, stage, stage_with, texts, within};
+use super::puppet::{Puppet, SECOND, script, stage, stage_with, texts, within};
 
 #[tokio::test(start_paused = true)]
 async fn a_full_mailbox_is_handled_without_a_deadline_and_exits_are_not_trapped() {
@@ -20,12 +25,21 @@ async fn a_full_mailbox_is_handled_without_a_deadline_and_exits_are_not_trapped(
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_endless_stream_does_not_prolong_a_drain() {
-    let (system, puppet, _) = stage().await;
-    within!(puppet, |_, cx| cx
-        .attach(stream::iter(0..), |me, it| me.slowly(it, SECOND))
-        .unwrap());
-    assert_eq!(timeout(60 * SECOND, system.drain(&puppet)).await, Ok(true));
+async fn a_drain_handles_each_item_that_was_taken_from_a_stream_and_takes_no_more() {
+    let (system, puppet, log) = stage().await;
+    let taken = Arc::new(AtomicU64::new(0));
+    let counted = Arc::clone(&taken);
+    within!(puppet, |_, cx| {
+        let items = stream::repeat_with(move || counted.fetch_add(1, SeqCst));
+        cx.attach(items, |me, it| me.slowly(it, SECOND)).unwrap();
+        cx.attach(stream::pending(), |me, it| me.item(it)).unwrap();
+        cx.every(SECOND, |me| me.play(script(|_, _| Box::pin(async {}))))
+            .unwrap();
+    });
+    sleep(SECOND * 5 / 2).await;
+    assert_eq!(timeout(100 * SECOND, system.drain(&puppet)).await, Ok(true));
+    let stopped = vec!["puppet has stopped".to_owned()];
+    assert_eq!(log.take(), [texts(0..taken.load(SeqCst)), stopped].concat());
 }
 
 #[tokio::test(start_paused = true)]
@@ -56,4 +70,20 @@ async fn a_supervisor_and_its_children_are_left_alone() {
     let child = supervisor.start(Puppet::spec("child", log)).await.unwrap();
     assert!(!system.drain(&child).await && !system.drain(&supervisor).await);
     assert_eq!(child.item(None).await, Ok(()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_that_comes_while_the_actor_fails_reports_the_loss() {
+    let (system, puppet, _) = stage().await;
+    let failing = script(|_, cx| {
+        Box::pin(async {
+            cx.me().item(Some(1)).cast().unwrap();
+            cx.fail("its disk");
+            sleep(SECOND).await;
+        })
+    });
+    puppet.play(failing).cast().unwrap();
+    settle().await;
+    assert!(!system.drain(&puppet).await);
+    assert!(ActorRef::is_gone(&puppet));
 }

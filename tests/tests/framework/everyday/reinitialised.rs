@@ -5,9 +5,9 @@ use quorate::OnThread;
 use quorate::prelude::*;
 use quorate::testing::Log;
 use tests::scripted_store::ScriptedStore;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
-use super::puppet::{Puppet, SECOND};
+use super::puppet::{Puppet, SECOND, on_stop, script};
 use super::threads::Device;
 
 #[actor]
@@ -18,7 +18,7 @@ struct Saver {
     _device: OnThread<Device>,
 }
 
-#[actor(local)]
+#[actor]
 impl Saver {
     #[init]
     async fn new(log: Log, #[saved] count: u64, cx: &mut Context<Self>) -> Self {
@@ -31,9 +31,20 @@ impl Saver {
     }
 
     pub async fn begin(&mut self, cx: &mut Context<Self>) {
-        cx.spawn_child(Puppet::spec("child", self.log.clone()))
-            .await
-            .unwrap();
+        let child = cx.spawn_child(Puppet::spec("child", self.log.clone()));
+        let (child, me) = (child.await.unwrap(), cx.me());
+        let (caster, caller) = (me.clone(), me.clone());
+        on_stop!(child, |child| {
+            let late = me.item().once("late").await;
+            child.log.add(format!("{late:?}"));
+        });
+        let talk = script(move |child, _| {
+            Box::pin(async move {
+                caster.item().cast().unwrap();
+                child.log.add(format!("{:?}", caller.item().await));
+            })
+        });
+        child.play(talk).cast().unwrap();
         cx.attach(stream::iter(0..), |me, _| me.item()).unwrap();
         cx.every(SECOND / 10, |me| me.item()).unwrap();
         sleep(SECOND).await;
@@ -43,6 +54,8 @@ impl Saver {
     pub fn item(&mut self) {
         self.log.add("an item");
     }
+
+    pub fn ping(&self) {}
 }
 
 #[tokio::test(start_paused = true)]
@@ -55,17 +68,24 @@ async fn the_new_state_finds_nothing_of_the_old_one() {
     let saver = system
         .spawn(Saver::spec(log.clone()).store(store.clone()))
         .await;
+    let (saver, began) = (saver.unwrap(), Instant::now());
     store.fail_next(SaveError::InDoubt);
-    saver.unwrap().begin().await.unwrap();
+    saver.begin().await.unwrap();
+    saver.ping().timeout(60 * SECOND).await.unwrap();
+    assert_eq!(
+        began.elapsed().as_secs(),
+        1,
+        "the child has not waited for its parent"
+    );
     sleep(10 * SECOND).await;
+    let child = [
+        "child starts",
+        "Err(Exited(Shutdown))",
+        "Err(Gone)",
+        "child has stopped",
+    ];
     assert_eq!(
         log.take(),
-        [
-            "opened",
-            "child starts",
-            "child has stopped",
-            "closed",
-            "opened"
-        ]
+        [&["opened"], &child[..], &["closed", "opened"]].concat()
     );
 }

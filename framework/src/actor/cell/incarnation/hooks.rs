@@ -93,9 +93,10 @@ pub(super) fn begin_hook<A: Actor>(
                 state.begin_handler(|actor, cx| PooledFuture::new(actor.down(*down, cx)));
             }
             Item::Exit(signal) => {
+                let cx = &mut state.get().cx;
                 let info = runner
                     .code()
-                    .exit_signal(*signal, state.get().cx.traps_exits());
+                    .exit_signal(*signal, cx.traps_exits(), cx.any());
                 if let Some(info) = info.map_err(Exit::Ended)? {
                     state.begin_handler(|actor, cx| PooledFuture::new(actor.info(info, cx)));
                 }

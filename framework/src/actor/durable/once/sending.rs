@@ -89,15 +89,18 @@ pub(super) fn send<A: Actor, M: Message>(
         trace: trace::current(),
     };
     let (sender, reply) = oneshot::channel();
+    let pin = to
+        .pinned_for_caller()
+        .map_or(to.incarnation, |it| it.incarnation);
     let sent = match &to.to {
         To::Local(cell) if current::is(cell.header.id) => {
             return Err(Failure::Lost(CallError::SelfCall));
         }
-        To::Local(cell) if to.may_reach(cell) => {
+        To::Local(cell) if cell.header.accepts(pin) => {
             let body = Body::from_buf(archived(|buf| encode(attempt, buf)).map_err(not_encoded)?);
             let caller = LocalCaller(cell.system().clone(), Mutex::new(Some(sender)));
             let port = RemotePort::new(Arc::new(caller), RequestId(0));
-            let deliver = || cell.deliver_attempt(&head, &body, port, to.incarnation);
+            let deliver = || cell.deliver_attempt(&head, &body, port, pin);
             let delivered = cell.system().clone().receive(deliver);
             delivered.map_err(Failure::Refused)?;
             None

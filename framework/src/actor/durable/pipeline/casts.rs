@@ -109,7 +109,7 @@ impl AcceptedCast {
         cast: CastNow<A>,
     ) -> CastResult<A> {
         let is_full = matches!(error, CastError::Full(_)) && held_by(to).is_none();
-        let (located, message) = (to.located(), error.into_message());
+        let (located, message) = (to.located_for_caller(), error.into_message());
         let (To::Local(cell), true) = (&located.to, is_full) else {
             sleep(RETRY_PAUSE).await;
             let _room = wait_for_room(to, &located).await;

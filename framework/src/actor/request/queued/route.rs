@@ -26,7 +26,7 @@ use crate::runtime::mailbox::{MessageNode, Permit};
 use crate::runtime::oneshot;
 
 /// A forwarded call fails if so many messages wait for room in a mailbox.
-const FORWARDS_WAITING_MAX: usize = 65_536;
+const FORWARDS_WAITING_MAX: usize = 16_384;
 
 /// The way of a call to its actor, without the types of arguments and reply.
 pub(super) struct CallRoute<'a, A: Actor> {

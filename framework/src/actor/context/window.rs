@@ -1,0 +1,166 @@
+//! [`Window`]: the share of a mailbox for the attachments of one state (S18).
+//!
+//! Each message of an attachment has a [`Ticket`], which takes a place in the window until the
+//! message leaves the mailbox. The message loop refuses a message whose attachment was cancelled,
+//! or whose window was closed by a restart or a reinitialisation.
+
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
+
+use tokio::sync::futures::Notified;
+use tokio::sync::{Notify, Semaphore};
+
+use crate::header::link::{ExitSignal, LinkEnd};
+use crate::mutations::ActorMutation;
+use crate::runtime::erased::{BoxFuture, erased};
+
+/// The most messages of all attachments of an actor that wait in its mailbox.
+const WINDOW_MAX: usize = 32;
+
+/// The share of a mailbox that the attachments of one incarnation may fill.
+pub(super) struct Window {
+    places: Semaphore,
+    /// The streams that are not over, or whose last item is still in the mailbox.
+    streams: AtomicUsize,
+    is_draining: AtomicBool,
+    /// Notified when a drain begins.
+    draining: Notify,
+    /// Notified when no stream is left.
+    emptied: Notify,
+    actor: Weak<dyn LinkEnd>,
+}
+
+impl Window {
+    pub(super) fn new(actor: Weak<dyn LinkEnd>, bound: usize) -> Arc<Self> {
+        // A quarter, because a mailbox also counts up to as many messages that have been handled.
+        let places = Semaphore::new((bound / 4).clamp(1, WINDOW_MAX));
+        Arc::new(Self {
+            places,
+            streams: AtomicUsize::new(0),
+            is_draining: AtomicBool::new(false),
+            draining: Notify::new(),
+            emptied: Notify::new(),
+            actor,
+        })
+    }
+
+    pub(super) fn has_streams(&self) -> bool {
+        self.streams.load(Ordering::SeqCst) > 0
+    }
+
+    /// Makes all tickets invalid, and lets no attachment send again.
+    pub(super) fn close(&self) {
+        self.places.close();
+    }
+
+    /// Lets the streams end without a further item. The future sends the mark of the drain again
+    /// when the actor has begun their last items.
+    pub(super) fn drain(self: Arc<Self>, mark: ExitSignal) -> BoxFuture<'static, ()> {
+        self.is_draining.store(true, Ordering::SeqCst);
+        self.draining.notify_waiters();
+        erased(async move {
+            let emptied = self.emptied.notified();
+            if self.has_streams() {
+                emptied.await;
+            }
+            if let Some(actor) = self.actor.upgrade() {
+                actor.deliver_exit(mark);
+            }
+        })
+    }
+
+    #[inline]
+    pub(super) fn is_draining(&self) -> bool {
+        self.is_draining.load(Ordering::SeqCst)
+    }
+
+    /// Returns a future that is ready after any drain that begins from now on.
+    pub(super) fn drain_begins(&self) -> Notified<'_> {
+        self.draining.notified()
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SourceKind {
+    Stream,
+    Interval,
+}
+
+/// The state of one attachment, which its task shares with its messages.
+pub(super) struct Source {
+    pub(super) window: Arc<Window>,
+    kind: SourceKind,
+    is_cancelled: AtomicBool,
+    /// Notified when the message of an interval has left the mailbox.
+    pub(super) taken: Notify,
+}
+
+impl Source {
+    pub(super) fn new(window: &Arc<Window>, kind: SourceKind) -> Arc<Self> {
+        if kind == SourceKind::Stream {
+            window.streams.fetch_add(1, Ordering::SeqCst);
+        }
+        Arc::new(Self {
+            window: Arc::clone(window),
+            kind,
+            is_cancelled: AtomicBool::new(false),
+            taken: Notify::new(),
+        })
+    }
+
+    /// Waits for a place in the window. `None` when the window is closed.
+    #[inline]
+    pub(super) async fn ticket(self: &Arc<Self>) -> Option<Ticket> {
+        // The ticket gives the place back.
+        self.window.places.acquire().await.ok()?.forget();
+        Some(Ticket(Arc::clone(self)))
+    }
+
+    pub(super) fn cancel(&self) {
+        self.is_cancelled.store(true, Ordering::SeqCst);
+    }
+
+    /// Returns whether nothing is lost with a message: it is a tick, or was cancelled.
+    pub(super) fn is_dispensable(&self) -> bool {
+        self.kind == SourceKind::Interval || self.is_cancelled.load(Ordering::SeqCst)
+    }
+
+    #[inline]
+    pub(super) fn is_over(&self) -> bool {
+        self.is_cancelled.load(Ordering::SeqCst) || self.window.places.is_closed()
+    }
+}
+
+impl Drop for Source {
+    fn drop(&mut self) {
+        if self.kind == SourceKind::Stream
+            && self.window.streams.fetch_sub(1, Ordering::SeqCst) == 1
+        {
+            self.window.emptied.notify_waiters();
+        }
+    }
+}
+
+/// The place of one message in the window of its actor.
+pub(crate) struct Ticket(Arc<Source>);
+
+impl Ticket {
+    /// Returns whether the message must not be handled any more.
+    #[inline]
+    pub(crate) fn is_void(&self) -> bool {
+        self.0.is_over() && !ActorMutation::HandlesVoidItems.is_planted()
+    }
+
+    pub(crate) fn is_dispensable(&self) -> bool {
+        self.0.is_dispensable()
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        self.0.window.places.add_permits(1);
+        if self.0.kind == SourceKind::Interval {
+            self.0.taken.notify_one();
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Pins: the number with which a ref or a message says which incarnation may handle it.
+//!
+//! ```text
+//! 0               any incarnation
+//! 1, 2, ..        the incarnation of this number
+//! ENDED           none, so the request fails with `Gone` and fills no mailbox
+//! OF_OWNER | n    the state that is the owner of this number; a reinitialisation ends it too
+//! ```
+
+use super::{Header, Owner};
+
+const OF_OWNER: u64 = 1 << 63;
+const ENDED: u64 = OF_OWNER - 1;
+
+/// Returns the pin of a task's request to its own actor.
+pub(super) fn of_task(incarnation: u64, actor: &Header) -> u64 {
+    // An actor that is only ending may still catch its panic, and its tasks must then go on.
+    if actor.life.load().is_stopping() {
+        ENDED
+    } else {
+        incarnation
+    }
+}
+
+/// Returns the pin of a child's request to its owner.
+pub(super) fn of_child(owner: &Owner, actor: &Header) -> u64 {
+    let life = actor.life.load();
+    // A call behind the end mark would wait for the owner's `#[stopped]`, which may call the child.
+    if owner.has_ended() || life.is_ending() || life.is_stopping() {
+        ENDED
+    } else {
+        OF_OWNER | owner.number
+    }
+}
+
+impl Header {
+    /// Returns whether a message with this pin may be sent.
+    #[inline]
+    pub(crate) fn accepts(&self, pin: u64) -> bool {
+        pin == 0 || pin & OF_OWNER != 0 || self.is_incarnation_alive(pin)
+    }
+
+    /// Returns whether the present state, which is this owner, may handle a message with this pin.
+    pub(crate) fn handles(&self, pin: u64, owner: Option<&Owner>) -> bool {
+        pin == 0 || pin == self.incarnation() || owner.is_some_and(|it| pin == OF_OWNER | it.number)
+    }
+}
