@@ -9,6 +9,7 @@
 //! - `handlers`: the same for methods that fail in each possible way.
 //! - `effects`: the same for work outside of the cluster, and its answers.
 //! - `indexes`: the same for the rows that follow the states of keyed actors.
+//! - `dependents`: the attachments, tasks and children of an actor end with its incarnation.
 //! - `disks`: damaged and failing disks, and the repair of a node.
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `overload`: more calls than a node can answer.
@@ -32,6 +33,7 @@ mod backups;
 mod bank;
 mod clocks;
 mod couriers;
+mod dependents;
 mod disks;
 mod effects;
 mod handlers;

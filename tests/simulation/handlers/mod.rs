@@ -19,6 +19,8 @@ use quorate::testing::SimulationError;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 
+pub(crate) use self::player::watch_panics;
+
 async fn one_node(
     program: fn(ClusterBuilder) -> ClusterBuilder,
 ) -> Result<TestCluster, SimulationError> {

@@ -26,7 +26,7 @@ thread_local! {
 }
 
 /// Makes each panic a violation, except for those of scripts.
-pub(super) fn watch_panics() {
+pub(crate) fn watch_panics() {
     observer::watch_panics();
     let watch = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
