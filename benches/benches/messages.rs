@@ -1,5 +1,5 @@
 //! Messages within a process: all [groups](benches::groups) with all [frameworks](benches::member),
-//! and [`streams`], measured by criterion.
+//! [`streams`] and [`attached`] streams, measured by criterion.
 //!
 //! There are two worker threads, or one where the name says so. Producers and callers are ordinary
 //! tokio tasks. `quorate` is an actor as a user writes it, with replies, deadlines and supervision.
@@ -13,7 +13,8 @@ use benches::frameworks::channel::TokioChannel;
 use benches::frameworks::quorate::Quorate;
 use benches::groups::{GROUPS, Group};
 use benches::runner::GroupRunner;
-use benches::{streams, turns};
+use benches::turns::Way;
+use benches::{attached, streams, turns};
 use criterion::measurement::WallTime;
 use criterion::{BenchmarkGroup, Criterion, Throughput};
 
@@ -51,13 +52,25 @@ fn compare_in_turns(group: Group) {
     channel.close();
 }
 
+type WithWays = fn(usize, &mut dyn FnMut(&mut [Way<'_>]));
+
+/// Returns the name and the number of threads of each measurement that has ways of its own.
+fn stream_groups() -> impl Iterator<Item = ((&'static str, usize), WithWays)> {
+    let replies: WithWays = |threads, measure| streams::with_ways(threads, measure);
+    let fed: WithWays = |threads, measure| attached::with_ways(threads, measure);
+    let replies = streams::GROUPS.map(|it| (it, replies));
+    replies
+        .into_iter()
+        .chain(attached::GROUPS.map(|it| (it, fed)))
+}
+
 fn main() {
     if turns::are_wanted() {
         let chosen = GROUPS.into_iter().filter(|it| turns::is_chosen(it.name));
         chosen.for_each(compare_in_turns);
-        for (name, threads) in streams::GROUPS {
+        for ((name, threads), with_ways) in stream_groups() {
             if turns::is_chosen(name) {
-                streams::with_ways(threads, |ways| turns::compare(name, ways));
+                with_ways(threads, &mut |ways| turns::compare(name, ways));
             }
         }
         return;
@@ -75,10 +88,10 @@ fn main() {
         framework::visit_all(&mut measured);
         measured.criterion.finish();
     }
-    for (name, threads) in streams::GROUPS {
+    for ((name, threads), with_ways) in stream_groups() {
         let mut group = criterion.benchmark_group(name);
         group.throughput(Throughput::Elements(1));
-        streams::with_ways(threads, |ways| {
+        with_ways(threads, &mut |ways| {
             for (name, run) in ways {
                 group.bench_function(*name, |it| it.iter_custom(&mut *run));
             }

@@ -12,6 +12,7 @@
 //!   framework   the traits that each framework implements, in frameworks/*
 //!   host        the threads: a tokio runtime, or actix's system with its arbiters
 //!   streams     a stream beside a channel, which the peers have no part in
+//!   attached    a stream that feeds an actor, beside kameo's
 //!   turns       ratios from short turns, in place of criterion
 //!   figures     prints the figures that `README.md` publishes
 //! ```
@@ -21,6 +22,8 @@
 
 use tokio::runtime::{Builder, Runtime};
 
+#[cfg(feature = "criterion")]
+pub mod attached;
 pub mod figures;
 pub mod framework;
 pub mod frameworks;
