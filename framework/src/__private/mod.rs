@@ -2,6 +2,7 @@
 //!
 //! Only generated code uses this module. Written code of other crates uses [`host`](crate::host).
 
+mod error_probes;
 mod fields;
 mod macro_support;
 mod structure;
@@ -10,6 +11,7 @@ mod values;
 pub use quorate_macros::discard;
 pub use rkyv;
 
+pub use self::error_probes::{LacksFormat, ReplyProbe, first_format};
 pub use self::fields::{
     BY_CODEC, Describes, Field, FieldProbe, FieldType, NATIVE, ProbeFallback, SerdeProbe, SerdeType,
 };
@@ -33,6 +35,7 @@ pub use crate::actor::request::{
 };
 pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start::start_error::StartError;
+pub use crate::actor::turn::error_text::ErrorFormats;
 pub use crate::actor::turn::{PlainReply, end_port_method};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
 pub use crate::header::exit::ExitReason;

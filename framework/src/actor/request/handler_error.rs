@@ -18,6 +18,8 @@ const RETRY_AFTER_SECONDS: u16 = 1;
 /// The invisible first character of a text that no HTTP answer may have. A further field would
 /// change the shape of this reply.
 const PRIVATE: char = '\u{2063}';
+/// The text that stands for an error of an unknown type.
+pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it here";
 
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
 ///
@@ -155,6 +157,7 @@ impl fmt::Display for HandlerError {
 /// The facts about a method's `Err` of any type.
 #[derive(Clone)]
 pub(crate) struct MethodError {
+    /// The text that an exit reason or the reply to another node may quote.
     pub(crate) text: String,
     /// Whether the status tells a client to try again.
     pub(crate) asks_for_retry: bool,
@@ -165,14 +168,14 @@ impl MethodError {
     pub(crate) fn of(error: &dyn Any) -> Self {
         let status = error.downcast_ref().map(HandlerError::status);
         Self {
-            text: text_of(error),
+            text: known_text(error).unwrap_or_else(|| NOT_SHOWN.to_owned()),
             asks_for_retry: matches!(status, Some(429 | 503)),
         }
     }
 }
 
-/// Returns the text of a method's error for the log. Other types than these need not have one.
-fn text_of(error: &dyn Any) -> String {
+/// Returns the text of a method's error, if its type is one whose text may leave the node.
+pub(crate) fn known_text(error: &dyn Any) -> Option<String> {
     fn text<E: fmt::Display + 'static>(error: &dyn Any) -> Option<String> {
         error.downcast_ref::<E>().map(E::to_string)
     }
@@ -182,8 +185,7 @@ fn text_of(error: &dyn Any) -> String {
         text::<ReadError>,
         text::<String>,
     ];
-    let text = texts.iter().find_map(|text| text(error));
-    text.unwrap_or_else(|| "not shown; return a `HandlerError` to see it here".to_owned())
+    texts.iter().find_map(|text| text(error))
 }
 
 #[cfg(all(test, feature = "axum"))]

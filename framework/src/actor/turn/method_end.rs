@@ -8,8 +8,9 @@ use std::sync::Weak;
 
 use tokio::time::Instant;
 
+use super::error_text::{ErrorFormats, log_text};
 use super::record::PortAnswer;
-use super::verdict::{Continuation, MethodResult, TurnWarning};
+use super::verdict::{Continuation, MethodResult};
 use super::{ActorEnd, DeliveryKind, TurnAnswer, TurnFacts, sends};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
@@ -105,7 +106,10 @@ fn end_with_error<A: Actor>(
     (is_mut, is_call): (bool, bool),
     error: &dyn Any,
 ) {
-    if cx.any().note_error(is_mut, is_call, error) {
+    if cx
+        .any()
+        .note_error(is_mut, is_call, error, A::ERROR_FORMATS)
+    {
         reset_field(actor, cx);
     }
 }
@@ -156,16 +160,25 @@ impl AnyContext<'_> {
         false
     }
 
-    fn note_error(&mut self, is_mut: bool, is_call: bool, error: &dyn Any) -> bool {
+    fn note_error(
+        &mut self,
+        is_mut: bool,
+        is_call: bool,
+        error: &dyn Any,
+        formats: ErrorFormats,
+    ) -> bool {
         let Some(turn) = self.turn() else {
             if !is_call {
-                self.warn(TurnWarning::LostError);
+                self.warn_of_lost_error(&|| Some(log_text(error, formats)));
             }
             return false;
         };
         if turn.facts.delivery == DeliveryKind::Call && !is_call {
             turn.facts.delivery = DeliveryKind::Cast;
         }
+        // The error of a call goes to its caller, and is not worth formatting.
+        let is_logged = !matches!(turn.facts.delivery, DeliveryKind::Call | DeliveryKind::Once);
+        turn.log_text = is_logged.then(|| log_text(error, formats));
         self.note_result(MethodResult::Error, is_mut, MethodError::of(error))
     }
 

@@ -4,12 +4,14 @@
 //! verdict      decides what is saved, answered, repeated and reported                  (pure)
 //! record       collects the facts while the method runs, and carries out the verdict
 //! method_end   the calls of generated code after a method
+//! error_text   the text of an error for the log
 //! exit         the verdict on a turn that ends its actor
 //! sends        whether the method of a `once` call has sent anything
 //! repetitions  the numbers of attempts, and the warnings that come once for each method
 //! ```
 //! Only an actor with a store has a record. `docs/concepts/failing-methods.md` has the rules.
 
+pub(crate) mod error_text;
 mod exit;
 mod method_end;
 mod record;

@@ -25,8 +25,10 @@ pub(crate) struct TurnRecord {
     pub(crate) facts: TurnFacts,
     /// The earlier attempts of the message, as far as they are known.
     pub(super) earlier_attempts: u32,
-    /// The text of the method's `Err`.
-    pub(crate) error: Option<String>,
+    /// The text of the method's `Err`, as far as an exit reason or a reply may quote it.
+    pub(super) error: Option<String>,
+    /// The whole text of that `Err`, if it may be logged.
+    pub(super) log_text: Option<String>,
     /// Whether that `Err` tells its caller to try again.
     pub(crate) asks_for_retry: bool,
     /// The error of the first save that has failed.
@@ -94,6 +96,11 @@ impl TurnRecord {
     /// Notes the failure of a turn without a method, as of a message that cannot be read.
     pub(crate) fn note_error(&mut self, why: String) {
         (self.facts.result, self.error) = (MethodResult::Error, Some(why));
+    }
+
+    /// Returns the text of the method's `Err` for the log.
+    pub(crate) fn error_for_log(&self) -> Option<String> {
+        self.log_text.as_ref().or(self.error.as_ref()).cloned()
     }
 
     pub(crate) fn note_pipe(&mut self) {

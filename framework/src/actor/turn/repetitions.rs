@@ -62,15 +62,21 @@ impl AnyContext<'_> {
         self.system().repetitions().is_first_warning(words)
     }
 
-    pub(super) fn warn(&self, warning: TurnWarning) {
+    /// Logs an error that no caller gets. `text` runs only if a line is due.
+    pub(super) fn warn_of_lost_error(&self, text: &dyn Fn() -> Option<String>) {
         static LIMITER: LogLimiter = LogLimiter::new();
+        let (actor, method) = (self.header().type_name(), self.header().handling());
+        if let Some(last_10s) = LIMITER.count() {
+            tracing::warn!(target: "quorate::cast", last_10s, actor, method, error = text(), "a cast ended in an error");
+        }
+    }
+
+    pub(super) fn warn(&mut self, warning: TurnWarning) {
         let (actor, method) = (self.header().type_name(), self.header().handling());
         let text = match warning {
             TurnWarning::LostError => {
-                if let Some(last_10s) = LIMITER.count() {
-                    tracing::warn!(target: "quorate::cast", last_10s, actor, method, "a cast ended in an error");
-                }
-                return;
+                let error = self.turn().and_then(|it| it.error_for_log());
+                return self.warn_of_lost_error(&|| error.clone());
             }
             TurnWarning::KeptFields => {
                 "a method has returned `Err`, and is repeated on the fields that it has kept, so \

@@ -9,6 +9,7 @@ use super::super::model::{Actor, Hook, Message, ParamKind};
 use super::generics::{applied, declared, envelope_type, marker_arm};
 use super::{cfgs, envelope_ident, method, tuple, values, variant_with, where_send};
 use crate::attr::duration_tokens;
+use crate::types;
 
 pub(super) fn expand(actor: &Actor) -> TokenStream {
     let ty = &actor.ty;
@@ -39,6 +40,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
     let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>);
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
     let (pipelined, renamed) = (pipelined(actor), renamed(actor));
+    let error_formats = error_formats(actor);
     let state = super::start::state_constants(actor);
     let where_send = where_send(actor);
     let (generics, _) = declared(actor);
@@ -57,6 +59,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             const SAYS_PERMANENT: bool = #policy::SAYS_PERMANENT;
             const METHODS: &'static [&'static str] = &[#(#names),*];
             #state
+            #error_formats
             #renamed
             #pipelined
             #dispatch
@@ -108,6 +111,28 @@ fn dispatch(actor: &Actor) -> TokenStream {
             }
         }
     }
+}
+
+/// Generates `ERROR_FORMATS`, if any method may return a `Result`. An alias can hide that name.
+fn error_formats(actor: &Actor) -> Option<TokenStream> {
+    let may_fail = |message: &&Message| !types::is_plain(&message.output);
+    let formats = actor.messages.iter().filter(may_fail).map(|message| {
+        let (cfgs, reply) = (cfgs(message), &message.output);
+        let probe = quote!(<::quorate::__private::ReplyProbe<#reply>>);
+        quote! {
+            #cfgs
+            ::quorate::__private::first_format([#probe::AS_ERROR, #probe::AS_DISPLAY, #probe::AS_TYPE])
+        }
+    });
+    let formats: Vec<_> = formats.collect();
+    (!formats.is_empty()).then(|| {
+        quote! {
+            const ERROR_FORMATS: ::quorate::__private::ErrorFormats = {
+                use ::quorate::__private::LacksFormat as _;
+                &[#(#formats),*]
+            };
+        }
+    })
 }
 
 /// Generates `RENAMED`, if any method has `#[was]`.

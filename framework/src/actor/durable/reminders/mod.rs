@@ -277,7 +277,10 @@ async fn finish(
     took: Duration,
 ) -> Option<()> {
     let durable = cx.durable()?;
-    let (needs_load, error) = (durable.record().needs_load(), durable.turn().error.clone());
+    let (needs_load, error) = (
+        durable.record().needs_load(),
+        durable.turn().error_for_log(),
+    );
     if !durable.record().has_reminder(reminder.number) {
         durable.turn_mut().facts.delivery = DeliveryKind::Call;
     }

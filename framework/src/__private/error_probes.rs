@@ -1,0 +1,51 @@
+//! Lets the compiler choose how the error of a method or of an `#[init]` is written to the log.
+//!
+//! An error needs no trait, so the framework's generic code cannot print it. Generated code knows
+//! its type, and uses the best trait that the type has.
+
+use std::error::Error;
+use std::fmt::Display;
+use std::marker::PhantomData;
+
+use crate::actor::turn::error_text::{
+    ErrorFormat, format_as_display, format_as_error, format_as_type,
+};
+
+/// The probe for a reply. The compiler prefers each of its constants to that of [`LacksFormat`].
+#[derive(Debug)]
+pub struct ReplyProbe<T>(PhantomData<T>);
+
+impl<T, E: Error + 'static> ReplyProbe<Result<T, E>> {
+    /// Writes the error with its sources.
+    pub const AS_ERROR: Option<ErrorFormat> = Some(format_as_error::<E>);
+}
+
+impl<T, E: Display + 'static> ReplyProbe<Result<T, E>> {
+    /// Writes the error by its `Display`.
+    pub const AS_DISPLAY: Option<ErrorFormat> = Some(format_as_display::<E>);
+}
+
+impl<T, E: 'static> ReplyProbe<Result<T, E>> {
+    /// Writes the name of the error's type.
+    pub const AS_TYPE: Option<ErrorFormat> = Some(format_as_type::<E>);
+}
+
+/// See [`ReplyProbe`].
+pub trait LacksFormat {
+    /// See [`ReplyProbe`].
+    const AS_ERROR: Option<ErrorFormat> = None;
+    /// See [`ReplyProbe`].
+    const AS_DISPLAY: Option<ErrorFormat> = None;
+    /// See [`ReplyProbe`].
+    const AS_TYPE: Option<ErrorFormat> = None;
+}
+
+impl<T> LacksFormat for ReplyProbe<T> {}
+
+/// Returns the first format that exists. It runs in a constant, so the others are not compiled.
+pub const fn first_format(formats: [Option<ErrorFormat>; 3]) -> Option<ErrorFormat> {
+    match formats {
+        [Some(format), ..] | [_, Some(format), _] => Some(format),
+        [.., last] => last,
+    }
+}
