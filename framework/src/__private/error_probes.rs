@@ -6,9 +6,10 @@
 use std::error::Error;
 use std::fmt::Display;
 use std::marker::PhantomData;
+use std::ops::Deref;
 
 use crate::actor::turn::error_text::{
-    ErrorFormat, format_as_display, format_as_error, format_as_type,
+    ErrorFormat, format_as_display, format_as_error, format_as_type, log_init_error,
 };
 
 /// The probe for a reply. The compiler prefers each of its constants to that of [`LacksFormat`].
@@ -49,3 +50,35 @@ pub const fn first_format(formats: [Option<ErrorFormat>; 3]) -> Option<ErrorForm
         [.., last] => last,
     }
 }
+
+/// The probe for the value that an `#[init]` has returned, whose type may have no name.
+///
+/// Generated code calls `__log_sources` on `&&&InitProbe`. The compiler takes the impl with the most
+/// references whose bounds hold.
+#[derive(Debug)]
+pub struct InitProbe<'a, T>(pub &'a T);
+
+/// See [`InitProbe`].
+pub trait LogSources {
+    /// Logs the sources of the error, if the start of this type of actor has failed.
+    fn __log_sources(&self, _actor: &'static str) {}
+}
+
+impl<T, E: Error> LogSources for &&InitProbe<'_, Result<T, E>> {
+    fn __log_sources(&self, actor: &'static str) {
+        if let Err(error) = self.0 {
+            log_init_error(actor, error);
+        }
+    }
+}
+
+/// Covers boxed errors, and those of anyhow and eyre.
+impl<T, E: Deref<Target: Error>> LogSources for &InitProbe<'_, Result<T, E>> {
+    fn __log_sources(&self, actor: &'static str) {
+        if let Err(error) = self.0 {
+            log_init_error(actor, &&**error);
+        }
+    }
+}
+
+impl<T> LogSources for InitProbe<'_, T> {}

@@ -11,7 +11,7 @@ mod values;
 pub use quorate_macros::discard;
 pub use rkyv;
 
-pub use self::error_probes::{LacksFormat, ReplyProbe, first_format};
+pub use self::error_probes::{InitProbe, LacksFormat, LogSources, ReplyProbe, first_format};
 pub use self::fields::{
     BY_CODEC, Describes, Field, FieldProbe, FieldType, NATIVE, ProbeFallback, SerdeProbe, SerdeType,
 };

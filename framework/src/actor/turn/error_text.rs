@@ -10,6 +10,7 @@ use std::io;
 
 use crate::actor::request::handler_error::{NOT_SHOWN, known_text};
 use crate::header::panics;
+use crate::runtime::log_limiter::log_limited;
 
 /// The most sources that a text has. The bound also ends a chain that is a circle.
 const SOURCES_MAX: usize = 16;
@@ -37,6 +38,18 @@ pub(super) fn log_text(error: &dyn Any, formats: ErrorFormats) -> String {
     let mut formats = common.iter().chain(formats.iter().flatten());
     let text = guarded(&mut || formats.find_map(|format| format(error)));
     text.unwrap_or_else(|| NOT_SHOWN.to_owned())
+}
+
+/// Logs the error of an `#[init]` if its sources add to the text that the exit reason has.
+#[cold]
+pub(crate) fn log_init_error(actor: &'static str, error: &dyn Error) {
+    let text = guarded(&mut || {
+        let text = with_sources(error);
+        (text != displayed(error)).then_some(text)
+    });
+    if let Some(error) = text {
+        log_limited!(target: "quorate::exit", ERROR, "the `#[init]` of an actor has failed", actor, error);
+    }
 }
 
 pub(crate) fn format_as_error<E: Error + 'static>(error: &dyn Any) -> Option<String> {

@@ -5,7 +5,7 @@ use proc_macro2::TokenStream;
 use quote::{format_ident, quote, quote_spanned};
 use syn::spanned::Spanned;
 
-use super::super::model::{Actor, Hook, ParamKind};
+use super::super::model::{Actor, Hook, ParamKind, last_segment};
 use super::super::saved_state::StateTypes;
 use super::generics::declared;
 use super::{allow_lints, where_send};
@@ -126,7 +126,7 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
         clones.push(quote_spanned!(ty.span()=> let #value = ::core::clone::Clone::clone(&#name);));
         arguments.push(quote!(#value));
     }
-    let start = quote!(::quorate::IntoStart::into_start(<#ty>::#ident(#(#arguments),*) #wait));
+    let start = into_start(actor, init, &quote!(<#ty>::#ident(#(#arguments),*) #wait));
     let spec = if with_state.is_some() {
         quote!(#with_state(move |__cx, __saved| { #(#clones)* ::std::boxed::Box::pin(async move { #start }) }))
     } else if wait.is_some() {
@@ -141,6 +141,22 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
         pub fn spec(#(#params),*) -> ::quorate::ChildSpec<#ty> {
             ::quorate::ChildSpec::#spec
         }
+    }
+}
+
+/// Generates the result of a start from the call of `#[init]`. The exit reason keeps only the text
+/// of an error, so the sources are logged before.
+fn into_start(actor: &Actor, init: &Hook, call: &TokenStream) -> TokenStream {
+    let ty = &actor.ty;
+    let name = last_segment(&init.output).map(|it| &it.ident);
+    if name.is_some_and(|it| *it == ty.ident || it == "Option" || it == "Start") {
+        return quote!(::quorate::IntoStart::into_start(#call));
+    }
+    quote! {
+        use ::quorate::__private::LogSources as _;
+        let __started = #call;
+        (&&&::quorate::__private::InitProbe(&__started)).__log_sources(<#ty as ::quorate::Actor>::NAME);
+        ::quorate::IntoStart::into_start(__started)
     }
 }
 

@@ -5,7 +5,7 @@ use std::{fmt, io};
 
 use anyhow::Context as _;
 use quorate::prelude::*;
-use quorate::{MemoryStore, testing};
+use quorate::{MemoryStore, StartError, testing};
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tokio::time::sleep;
@@ -193,4 +193,20 @@ fn an_exit_reason_does_not_quote_the_error_of_a_cast() {
         archivist.give_up().cast().unwrap();
     });
     assert_logged(&lines, &["an actor ended", "returned an error: not shown"]);
+}
+
+#[test]
+fn a_failed_init_logs_the_sources_that_its_exit_reason_lacks() {
+    if run_alone(a_failed_init_logs_the_sources_that_its_exit_reason_lacks) {
+        return;
+    }
+    let lines = log_of(async |system| {
+        let failed = StartError::Failed(ExitReason::error("cannot open the microphone"));
+        let recorder = system.spawn(Recorder::spec(false)).await;
+        assert_eq!(recorder.unwrap_err(), failed);
+        let spec = Archivist::spec(false).store(MemoryStore::default());
+        assert_eq!(system.spawn(spec).await.unwrap_err(), failed);
+    });
+    assert_logged(&lines, &["Recorder", WITH_SOURCE]);
+    assert_logged(&lines, &["Archivist", WITH_SOURCE]);
 }
