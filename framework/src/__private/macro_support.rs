@@ -59,6 +59,23 @@ pub trait ChildOf<'a, S, const INDEX: usize>: Actor {}
 )]
 pub trait Visible {}
 
+/// `Clone`, with the error for an argument of `#[init]`.
+#[diagnostic::on_unimplemented(
+    message = "each restart needs a clone of the arguments of `#[init]`, and `{Self}` is not `Clone`",
+    label = "remove `#[init]`, and start the actor once with `ChildSpec::from_fn(|cx| ..)`",
+    note = "`ChildSpec::from_value(actor)` starts an actor that you have made already",
+    note = "to keep restarts, derive `Clone`, pass an `Arc`, or make the value within `#[init]`"
+)]
+pub trait InitArgument: Sized {
+    /// A constant, because a method would be one more function to compile for each type.
+    const CLONE: fn(&Self) -> Self;
+}
+
+#[diagnostic::do_not_recommend]
+impl<T: Clone> InitArgument for T {
+    const CLONE: fn(&Self) -> Self = T::clone;
+}
+
 /// Holds the function `spec` of a `#[child(default)]`.
 ///
 /// The compiler prefers the inherent `make`. If `spec` has parameters, it takes that of

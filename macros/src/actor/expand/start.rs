@@ -123,7 +123,8 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
         let (name, ty) = (&param.name, &param.ty);
         let value = format_ident!("__value{index}");
         params.push(quote!(#name: #ty));
-        clones.push(quote_spanned!(ty.span()=> let #value = ::core::clone::Clone::clone(&#name);));
+        clones
+            .push(quote!(let #value = <#ty as ::quorate::__private::InitArgument>::CLONE(&#name);));
         arguments.push(quote!(#value));
     }
     let start = into_start(actor, init, &quote!(<#ty>::#ident(#(#arguments),*) #wait));
