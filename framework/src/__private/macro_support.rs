@@ -52,6 +52,10 @@ pub trait ActorMovesBetweenThreads<'a>: Send {}
 /// like [`ActorMovesBetweenThreads`].
 pub trait ChildOf<'a, S, const INDEX: usize>: Actor {}
 
+/// Implemented for each annotated impl. The compiler quotes the name when two of them conflict.
+#[allow(non_camel_case_types, reason = "the name is a sentence")]
+pub trait OneActorImplOnly_WriteAPlainImplForTheRest {}
+
 /// The condition of the stand-ins for methods that are no messages. No type has it.
 #[diagnostic::on_unimplemented(
     message = "this method of the actor is not a message: only visible methods are messages",
@@ -168,3 +172,22 @@ pub trait LacksDefault {
 }
 
 impl<T> LacksDefault for DefaultProbe<T> {}
+
+/// Defines the handle of an actor. If the program has a type of that name, the compiler's error
+/// quotes the name of this macro, and no other text can come before that error.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __if_the_name_is_taken_write_handle_eq_OtherName_in_the_actor_attribute {
+    ($(#[$attribute:meta])* pub struct $name:ident $($rest:tt)*) => {
+        $(#[$attribute])* pub struct $name $($rest)*
+    };
+}
+
+/// Defines the message enum of an actor, with a name for the same purpose.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __if_the_name_is_taken_write_message_eq_OtherName_in_the_actor_attribute {
+    ($(#[$attribute:meta])* pub enum $name:ident $($rest:tt)*) => {
+        $(#[$attribute])* pub enum $name $($rest)*
+    };
+}

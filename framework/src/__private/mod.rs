@@ -17,8 +17,8 @@ pub use self::fields::{
 };
 pub use self::macro_support::{
     ActorMovesBetweenThreads, Checked, ChildOf, DefaultProbe, DefaultSpec, InitArgument,
-    LacksDefault, NeedsArguments, StartsAsDefault, Visible, expect_actor, expect_send,
-    with_intensity,
+    LacksDefault, NeedsArguments, OneActorImplOnly_WriteAPlainImplForTheRest, StartsAsDefault,
+    Visible, expect_actor, expect_send, with_intensity,
 };
 pub use self::structure::{FieldShape, NoShape, VariantTags, has_empty_value, shape_of};
 pub use self::values::{

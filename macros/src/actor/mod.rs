@@ -76,7 +76,8 @@ fn expand_impl(args: TokenStream, item: &TokenStream) -> TokenStream {
     let generated = expand::expand(&actor);
     let errors = problems.into_tokens();
     let own = input.with_items(items);
-    quote!(#errors #own #generated)
+    let checks = expand::early_checks(&actor);
+    quote!(#errors #checks #own #generated)
 }
 
 /// Returns whether the item is an impl block.

@@ -7,6 +7,7 @@
 //! with two underscores. Traits are called by path: a method call could find a trait of the user's.
 
 mod actor;
+mod checks;
 mod generics;
 mod method;
 mod public;
@@ -15,6 +16,7 @@ mod start;
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 
+pub(super) use self::checks::early_checks;
 use self::generics::{declared, method_type};
 use super::model::{Actor, Message, Param, ParamKind};
 

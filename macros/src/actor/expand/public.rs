@@ -21,17 +21,21 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         format!("The requests of [`{name}`], as methods. An `ActorRef<{name}>` derefs to it.");
     quote! {
         #(#cfgs)*
-        #[doc = #message_doc]
-        #allow_lints
-        pub enum #message #generics #bounds {
-            #(#variants,)*
-            #marker
+        ::quorate::__if_the_name_is_taken_write_message_eq_OtherName_in_the_actor_attribute! {
+            #[doc = #message_doc]
+            #allow_lints
+            pub enum #message #generics #bounds {
+                #(#variants,)*
+                #marker
+            }
         }
 
         #(#cfgs)*
-        #[doc = #handle_doc]
-        #allow_lints
-        pub struct #handle #generics (::quorate::RawRef<#ty>) #bounds;
+        ::quorate::__if_the_name_is_taken_write_handle_eq_OtherName_in_the_actor_attribute! {
+            #[doc = #handle_doc]
+            #allow_lints
+            pub struct #handle #generics (::quorate::RawRef<#ty>) #bounds;
+        }
     }
 }
 

@@ -30,7 +30,6 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             impl #generics ::quorate::Stateful<#state> for #ty #where_send { #read_older }
         }
     });
-    let only_one = only_one(actor);
     let one_state = state_types(actor).map(|types| types.only_one());
     let doc = format!(
         "Returns the child spec of a [`{name}`] made by `start`, which runs at the first start and at each restart."
@@ -48,7 +47,6 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         #(#cfgs)*
         #allow_lints
         impl #generics #ty #where_send {
-            #only_one
             #one_state
 
             #spec
@@ -62,16 +60,6 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
                 ::quorate::ChildSpec::new(start)
             }
         }
-    }
-}
-
-/// Generates a constant whose name is the message of the compiler's error when a second impl is
-/// annotated. The macro sees one impl at a time, and cannot find that mistake itself.
-fn only_one(actor: &Actor) -> TokenStream {
-    quote_spanned! {actor.ty.ident.span()=>
-        #[doc(hidden)]
-        #[allow(non_upper_case_globals)]
-        const one_actor_impl_only__write_a_plain_impl_for_the_rest: () = ();
     }
 }
 
