@@ -2,6 +2,7 @@
 //!
 //! Only generated code uses this module. Written code of other crates uses [`host`](crate::host).
 
+mod context_probes;
 mod error_probes;
 mod fields;
 mod macro_support;
@@ -11,6 +12,7 @@ mod values;
 pub use quorate_macros::discard;
 pub use rkyv;
 
+pub use self::context_probes::{ContextProbe, ForeignName, UnsizedContext, expect_context_name};
 pub use self::error_probes::{InitProbe, LacksFormat, LogSources, ReplyProbe, first_format};
 pub use self::fields::{
     BY_CODEC, Describes, Field, FieldProbe, FieldType, NATIVE, ProbeFallback, SerdeProbe, SerdeType,

@@ -215,6 +215,23 @@ impl Param {
     }
 }
 
+impl Hooks {
+    /// Returns the hooks that can take the context.
+    pub(crate) fn with_context(&self) -> impl Iterator<Item = &Hook> {
+        let single = [
+            &self.init,
+            &self.stopped,
+            &self.down,
+            &self.info,
+            &self.continued,
+        ];
+        single
+            .into_iter()
+            .flatten()
+            .chain(self.ticks.iter().map(|it| &it.0))
+    }
+}
+
 impl Hook {
     pub(crate) fn new(input: &MethodInput, attribute: &Attribute, ty: &SelfType) -> Self {
         Self {

@@ -6,6 +6,7 @@ use quote::{quote, quote_spanned};
 use syn::ext::IdentExt;
 
 use super::super::model::{Actor, Hook, Message, ParamKind};
+use super::checks::context_argument;
 use super::generics::{applied, declared, envelope_type, marker_arm};
 use super::{cfgs, envelope_ident, method, tuple, values, variant_with, where_send};
 use crate::attr::duration_tokens;
@@ -217,7 +218,7 @@ pub(super) fn call(actor: &Actor, message: &Message, receiver: &TokenStream) -> 
     let (ty, method, values) = (&actor.ty, &message.ident, values(message));
     let mut remaining = values.iter();
     let arguments = message.params.iter().map(|param| match param.kind {
-        ParamKind::Context => quote!(__cx),
+        ParamKind::Context => context_argument(actor, param),
         ParamKind::Port(_) => quote!(__port),
         ParamKind::Archived(_) | ParamKind::Text | ParamKind::Bytes => {
             let value = remaining.next();
@@ -349,7 +350,7 @@ fn hook_call(actor: &Actor, hook: &Hook) -> TokenStream {
     let (ty, ident, wait) = (&actor.ty, &hook.ident, hook.wait());
     let arguments = hook.params.iter().map(|param| {
         if matches!(param.kind, ParamKind::Context) {
-            quote!(__cx)
+            context_argument(actor, param)
         } else {
             quote!(__event)
         }

@@ -7,6 +7,7 @@ use syn::spanned::Spanned;
 
 use super::super::model::{Actor, Hook, ParamKind, last_segment};
 use super::super::saved_state::StateTypes;
+use super::checks::context_argument;
 use super::generics::declared;
 use super::{allow_lints, where_send};
 use crate::diag::Problems;
@@ -95,7 +96,7 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
     let mut with_state = None;
     for (index, param) in init.params.iter().enumerate() {
         if matches!(param.kind, ParamKind::Context) {
-            arguments.push(quote!(__cx));
+            arguments.push(context_argument(actor, param));
             continue;
         }
         if param.saved().is_some() {

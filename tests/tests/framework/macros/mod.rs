@@ -3,9 +3,10 @@
 //! - `generated`, `context`: actors, supervisors and their handlers.
 //! - `types`: messages, such as the one in `entry`.
 //! - `fields`, `enums`, `serde_fields`, `stored_forms`: the types in messages, and their bytes.
-//! - `accepted`, `names`, `spelling`: unusual declarations and names that must compile.
+//! - `accepted`, `aliases`, `names`, `spelling`: unusual declarations and names that must compile.
 
 pub mod accepted;
+pub mod aliases;
 pub mod context;
 pub mod entry;
 pub mod enums;
