@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::actor::Actor;
 use crate::actor::start::spec::{ChildSpec, Spec};
+use crate::header::exit::ExitReason;
 use crate::supervision::Supervisor;
 
 /// Requires an actor. The annotation on a struct calls it, so that a missing annotation on the impl
@@ -78,6 +79,24 @@ pub trait InitArgument: Sized {
 #[diagnostic::do_not_recommend]
 impl<T: Clone> InitArgument for T {
     const CLONE: fn(&Self) -> Self = T::clone;
+}
+
+/// The type of a parameter of `#[stopped]` that is spelled `ExitReason`, and so is wrong unless it
+/// is an alias of the reference.
+#[diagnostic::on_unimplemented(
+    message = "`#[stopped]` borrows the reason",
+    label = "write `&ExitReason`"
+)]
+pub trait BorrowedReason<'a> {
+    /// Returns the reason as it is.
+    fn pass(reason: &'a ExitReason) -> Self;
+}
+
+#[diagnostic::do_not_recommend]
+impl<'a> BorrowedReason<'a> for &'a ExitReason {
+    fn pass(reason: &'a ExitReason) -> Self {
+        reason
+    }
 }
 
 /// Holds the function `spec` of a `#[child(default)]`.

@@ -18,9 +18,9 @@ pub use self::fields::{
     BY_CODEC, Describes, Field, FieldProbe, FieldType, NATIVE, ProbeFallback, SerdeProbe, SerdeType,
 };
 pub use self::macro_support::{
-    ActorMovesBetweenThreads, Checked, ChildOf, DefaultProbe, DefaultSpec, InitArgument,
-    LacksDefault, NeedsArguments, OneActorImplOnly_WriteAPlainImplForTheRest, StartsAsDefault,
-    Visible, expect_actor, expect_send, with_intensity,
+    ActorMovesBetweenThreads, BorrowedReason, Checked, ChildOf, DefaultProbe, DefaultSpec,
+    InitArgument, LacksDefault, NeedsArguments, OneActorImplOnly_WriteAPlainImplForTheRest,
+    StartsAsDefault, Visible, expect_actor, expect_send, with_intensity,
 };
 pub use self::structure::{FieldShape, NoShape, VariantTags, has_empty_value, shape_of};
 pub use self::values::{

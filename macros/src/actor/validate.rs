@@ -358,6 +358,15 @@ fn check_event(hook: &Hook, argument: &str, problems: &mut Problems) {
         .params
         .iter()
         .filter(|param| !matches!(param.kind, ParamKind::Context));
+    if let Some(event) = arguments.clone().next()
+        && matches!(event.ty, Type::Reference(_))
+        && matches!(name.as_str(), "down" | "info")
+    {
+        problems.at(
+            &event.ty,
+            format!("`#[{name}]` owns its event: write `{argument}`"),
+        );
+    }
     if let Some(extra) = arguments.nth(allowed) {
         let text = if argument.is_empty() {
             format!(

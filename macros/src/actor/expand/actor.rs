@@ -351,6 +351,11 @@ fn hook_call(actor: &Actor, hook: &Hook) -> TokenStream {
     let arguments = hook.params.iter().map(|param| {
         if matches!(param.kind, ParamKind::Context) {
             context_argument(actor, param)
+        } else if hook.attribute.path().is_ident("stopped")
+            && types::is_named(&param.ty, &["ExitReason"])
+        {
+            let reason = &param.ty;
+            quote!(<#reason as ::quorate::__private::BorrowedReason<'_>>::pass(__event))
         } else {
             quote!(__event)
         }
