@@ -287,9 +287,13 @@ impl fmt::Display for CallError {
 impl std::error::Error for CallError {}
 
 /// The error of a cast. The message was not sent, and is in the error.
+///
+/// The error is `Sync` only if all arguments of the actor are. Where `?` needs that, as for anyhow,
+/// drop the message first with `.map_err(quorate::Error::from)`.
+// The compiler quotes the line of the enum, and so its comment, in the error for a missing `Sync`.
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum CastError<T> {
+pub enum CastError<T /* if not `Sync`, write `.map_err(quorate::Error::from)?` */> {
     /// The mailbox is full, or too many casts wait for the start of this keyed actor.
     Full(T),
     /// The actor has ended and is not restarted, or a singleton has no location now.
