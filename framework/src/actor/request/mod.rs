@@ -10,6 +10,7 @@
 //! node_link, guard            the interface between actors and sessions; the limits of a peer
 //! error, handler_error        the errors of requests; any error as a reply
 //! failure                     an error, and whether its method may have run
+//! not_a_future                the compiler's error for a request that is used as a future
 //! method                      traits of generated code
 //! ```
 
@@ -26,6 +27,7 @@ pub(crate) mod handler_error;
 mod inline_calls;
 mod method;
 pub(crate) mod node_link;
+mod not_a_future;
 pub(crate) mod probe;
 mod queued;
 pub(crate) mod reply;
