@@ -28,6 +28,8 @@ const HOOKS: &[&str] = &[
     "undelivered",
 ];
 
+const UNSEEN_METHODS: &str = "`#[actor]` cannot see the methods of this macro, so they are no messages: let the macro write the whole `#[actor] impl`, or move this call to a plain `impl`";
+
 /// Reads the arguments of `#[actor]` on the impl.
 pub(crate) fn options(args: TokenStream, problems: &mut Problems) -> Options {
     let mut options = Options::default();
@@ -95,6 +97,11 @@ pub(crate) fn build(
         let method = match item {
             ItemInput::Other(tokens) => {
                 items.push(tokens.clone());
+                continue;
+            }
+            ItemInput::Macro(call) => {
+                problems.warn(&call.mac.path, UNSEEN_METHODS);
+                items.push(call.to_token_stream());
                 continue;
             }
             ItemInput::Method(method) => &checked_marks(method, problems),

@@ -6,7 +6,9 @@
 use proc_macro2::{Group, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::parse::{Parse, ParseStream};
-use syn::{Attribute, Generics, ImplItem, Path, Signature, Token, Type, Visibility, braced};
+use syn::{
+    Attribute, Generics, ImplItem, ImplItemMacro, Path, Signature, Token, Type, Visibility, braced,
+};
 
 /// An impl block: `impl Counter { .. }`.
 pub(crate) struct ImplInput {
@@ -21,7 +23,9 @@ pub(crate) struct ImplInput {
 /// An item of the impl.
 pub(crate) enum ItemInput {
     Method(Box<MethodInput>),
-    /// A constant, a type or a macro call. It stays as it is.
+    /// A macro call. The compiler expands it later, so its methods cannot be messages.
+    Macro(Box<ImplItemMacro>),
+    /// A constant or a type. It stays as it is.
     Other(TokenStream),
 }
 
@@ -74,7 +78,10 @@ impl Parse for ItemInput {
         Attribute::parse_outer(&ahead)?;
         ahead.parse::<Visibility>()?;
         if ahead.parse::<Signature>().is_err() {
-            return Ok(Self::Other(input.parse::<ImplItem>()?.into_token_stream()));
+            return Ok(match input.parse()? {
+                ImplItem::Macro(call) => Self::Macro(Box::new(call)),
+                other => Self::Other(other.into_token_stream()),
+            });
         }
         let attrs = Attribute::parse_outer(input)?;
         let vis = input.parse()?;
