@@ -22,21 +22,23 @@ pub(crate) enum Probe {
 impl Probe {
     /// Returns a block whose value is the encoding of a type without generic parameters.
     pub(crate) fn encoding(self, ty: &Type) -> TokenStream {
-        let (name, otherwise) = match self {
-            Self::Field => ("Field", Some("or write `#[message(serde)]` on this field")),
+        let advice = types::advice(ty);
+        let (name, texts) = match self {
+            Self::Field => {
+                let otherwise = "or write `#[message(serde)]` on this field";
+                (
+                    "Field",
+                    advice.map(|it| quote!(label = #it, note = #otherwise)),
+                )
+            }
             Self::Serde => ("Serde", None),
-            Self::Value => (
-                "Value",
-                Some(
-                    "if the actor is only called on its own node, annotate its impl with `#[actor(local)]`",
-                ),
-            ),
+            Self::Value => ("Value", advice.map(local_or).map(|it| quote!(label = #it))),
         };
         let (probe, bound) = (format_ident!("{name}Probe"), format_ident!("{name}Type"));
         let found = quote!(<::quorate::__private::#probe<#ty>>::ENCODING);
-        let checked = if let Some((advice, otherwise)) = types::advice(ty).zip(otherwise) {
+        let checked = if let Some(texts) = texts {
             quote! {
-                #[diagnostic::on_unimplemented(message = "`{Self}` cannot travel between nodes", label = #advice, note = #otherwise)]
+                #[diagnostic::on_unimplemented(message = "`{Self}` cannot travel between nodes", #texts)]
                 trait __Travels<const __E: u8> {}
                 #[diagnostic::do_not_recommend]
                 impl<__T: ::quorate::__private::#bound<__E>, const __E: u8> __Travels<__E> for __T {}
@@ -52,4 +54,10 @@ impl Probe {
             #checked
         })
     }
+}
+
+/// Returns both remedies for an argument or a reply that cannot travel. Most actors are never called
+/// from another node, so `local` comes first.
+pub(crate) fn local_or(advice: &str) -> String {
+    format!("write `#[actor(local)]` on the impl if no other node calls it; otherwise, {advice}")
 }

@@ -82,6 +82,9 @@ pub(crate) fn borrow(ty: &Type) -> Option<Found> {
 /// Returns the likely remedy, for the case that the compiler finds that a type cannot travel.
 pub(crate) fn advice(ty: &Type) -> Option<&'static str> {
     owned_parts(ty).into_iter().find_map(|part| match part {
+        Type::TraitObject(object) if any_name(object.to_token_stream(), &|it| it == "Error") => {
+            Some("instead of a boxed error, write `quorate::HandlerError`")
+        }
         Type::TraitObject(_) => {
             Some("instead of a trait object, write a struct or an enum with `#[message]`")
         }

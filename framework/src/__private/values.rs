@@ -37,10 +37,9 @@ impl<const E: u8> Field<E> {
 /// A type that can be an argument or a reply in this encoding.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot travel between nodes",
-    label = "not a message",
-    note = "annotate your own types with `#[message]`; put others into a field with `#[message(serde)]`",
-    note = "types of uuid, chrono, jiff, time, rust_decimal and serde_json need quorate's feature of that name",
-    note = "if the actor is only called on its own node, annotate its impl with `#[actor(local)]`"
+    label = "write `#[actor(local)]` on the impl if no other node calls it",
+    note = "otherwise, annotate your own types with `#[message]`; put others into a field with `#[message(serde)]`",
+    note = "types of uuid, chrono, jiff, time, rust_decimal and serde_json need quorate's feature of that name"
 )]
 pub trait ValueType<const ENCODING: u8> {}
 
@@ -133,9 +132,8 @@ impl<M: HasArgument<INDEX>, const INDEX: usize> Argument for ArgumentOf<M, INDEX
 /// Like a [`Codec`], but the value that it reads may stay in the receive buffer.
 #[diagnostic::on_unimplemented(
     message = "`{T}` cannot travel between nodes",
-    label = "not a message",
-    note = "annotate your own types with `#[message]`; a type parameter needs the bound `quorate::Encodable`",
-    note = "if the actor is only called on its own node, annotate its impl with `#[actor(local)]`"
+    label = "write `#[actor(local)]` on the impl if no other node calls it",
+    note = "otherwise, annotate your own types with `#[message]`; a type parameter needs the bound `quorate::Encodable`"
 )]
 pub trait ValueEncoding<T> {
     type Archived: Portable + for<'c> CheckBytes<HighValidator<'c, Error>>;

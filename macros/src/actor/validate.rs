@@ -12,7 +12,7 @@ use super::model::{Actor, Hook, Message, Param, ParamKind, last_segment, type_ar
 use super::names;
 use super::saved_state::ONE_STATE;
 use crate::diag::Problems;
-use crate::{types, was};
+use crate::{probe, types, was};
 
 /// Most arguments of a message. Archives are implemented for tuples of this length.
 const ARGUMENTS_MAX: usize = 8;
@@ -201,8 +201,8 @@ fn check_reply(ty: &Type, local: bool, problems: &mut Problems) {
 /// Checks that an owned type can cross threads. The compiler checks that it can cross nodes.
 fn check_owned(ty: &Type, local: bool, problems: &mut Problems) {
     if let Some(found) = types::not_send(ty) {
-        let advice = types::advice(ty).filter(|_| !local);
-        let text = advice.map(|it| format!("this type cannot travel between nodes; {it}"));
+        let advice = types::advice(ty).filter(|_| !local).map(probe::local_or);
+        let text = advice.map(|it| format!("this type cannot travel between nodes: {it}"));
         problems.span(found.span, text.unwrap_or(found.text));
     }
 }
