@@ -56,8 +56,8 @@ impl Probe {
     }
 }
 
-/// Returns both remedies for an argument or a reply that cannot travel. Most actors are never called
-/// from another node, so `local` comes first.
+/// Returns both remedies for an argument or a reply that cannot travel. Most actors are never
+/// called from another node, so `local` comes first.
 pub(crate) fn local_or(advice: &str) -> String {
     format!("write `#[actor(local)]` on the impl if no other node calls it; otherwise, {advice}")
 }

@@ -55,8 +55,8 @@ impl<A: Actor> ContextOf<A> for Context<A> {
 
 /// Requires that the name `Context` is ours. Its argument is `Context::context(Ok(()), "")`.
 ///
-/// That expression is valid for our type, for the traits of anyhow and eyre, and by [`ForeignName`]
-/// for all other types. A use of a trait as a type would be an error in the compiler's own words.
+/// The argument is valid for our type, for the trait of anyhow, and by [`ForeignName`] for all
+/// other types. A use of a trait as a type would be an error in the compiler's own words.
 pub fn expect_context_name<T: IsOwnName>(_: T) {}
 
 /// One instance is enough, and so the function hides no extension method of a program's contexts.

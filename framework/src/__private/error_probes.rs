@@ -53,8 +53,8 @@ pub const fn first_format(formats: [Option<ErrorFormat>; 3]) -> Option<ErrorForm
 
 /// The probe for the value that an `#[init]` has returned, whose type may have no name.
 ///
-/// Generated code calls `__log_sources` on `&&&InitProbe`. The compiler takes the impl with the most
-/// references whose bounds hold.
+/// Generated code calls `__log_sources` on `&&&InitProbe`. The compiler takes the impl with the
+/// most references whose bounds hold.
 #[derive(Debug)]
 pub struct InitProbe<'a, T>(pub &'a T);
 
