@@ -178,7 +178,7 @@ impl AnyContext<'_> {
         }
         // The error of a call goes to its caller, and is not worth formatting.
         let is_logged = !matches!(turn.facts.delivery, DeliveryKind::Call | DeliveryKind::Once);
-        turn.log_text = is_logged.then(|| log_text(error, formats));
+        turn.error.get_or_insert_default().logged = is_logged.then(|| log_text(error, formats));
         self.note_result(MethodResult::Error, is_mut, MethodError::of(error))
     }
 
@@ -188,7 +188,8 @@ impl AnyContext<'_> {
             return false;
         };
         (turn.facts.result, turn.facts.is_mut) = (result, is_mut);
-        (turn.error, turn.asks_for_retry) = (Some(error.text), error.asks_for_retry);
+        turn.error.get_or_insert_default().quoted = error.text;
+        turn.asks_for_retry = error.asks_for_retry;
         let (facts, verdict) = (turn.facts, turn.decide(end));
         if facts.fault.is_some() && verdict.next == Continuation::NextMessage {
             // The reset discards the changes of the save that was dropped.

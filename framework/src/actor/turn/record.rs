@@ -25,10 +25,8 @@ pub(crate) struct TurnRecord {
     pub(crate) facts: TurnFacts,
     /// The earlier attempts of the message, as far as they are known.
     pub(super) earlier_attempts: u32,
-    /// The text of the method's `Err`, as far as an exit reason or a reply may quote it.
-    pub(super) error: Option<String>,
-    /// The whole text of that `Err`, if it may be logged.
-    pub(super) log_text: Option<String>,
+    /// The method's `Err`. Boxed, because each idle keyed actor has a record.
+    pub(super) error: Option<Box<ErrorTexts>>,
     /// Whether that `Err` tells its caller to try again.
     pub(crate) asks_for_retry: bool,
     /// The error of the first save that has failed.
@@ -40,6 +38,14 @@ pub(crate) struct TurnRecord {
     pub(super) port: Option<Arc<PortAnswer>>,
     /// The time after which no caller waits at a reply port that this or an earlier turn has taken.
     last_port_deadline: Option<Instant>,
+}
+
+#[derive(Default)]
+pub(super) struct ErrorTexts {
+    /// The text as far as an exit reason or a reply may quote it.
+    pub(super) quoted: String,
+    /// The whole text, if it may be logged.
+    pub(super) logged: Option<String>,
 }
 
 impl TurnRecord {
@@ -95,12 +101,14 @@ impl TurnRecord {
 
     /// Notes the failure of a turn without a method, as of a message that cannot be read.
     pub(crate) fn note_error(&mut self, why: String) {
-        (self.facts.result, self.error) = (MethodResult::Error, Some(why));
+        self.facts.result = MethodResult::Error;
+        self.error.get_or_insert_default().quoted = why;
     }
 
     /// Returns the text of the method's `Err` for the log.
     pub(crate) fn error_for_log(&self) -> Option<String> {
-        self.log_text.as_ref().or(self.error.as_ref()).cloned()
+        let error = self.error.as_ref()?;
+        Some(error.logged.as_ref().unwrap_or(&error.quoted).clone())
     }
 
     pub(crate) fn note_pipe(&mut self) {
@@ -109,7 +117,7 @@ impl TurnRecord {
 
     /// Returns the reason why the effect of the turn is not saved.
     pub(crate) fn why_not_saved(&self) -> SaveError {
-        match (&self.save_error, &self.error) {
+        match (&self.save_error, self.error.as_ref().map(|it| &it.quoted)) {
             (Some(error), _) => error.clone(),
             (None, Some(error)) => {
                 SaveError::Failed(format!("its method has returned an error: {error}"))
