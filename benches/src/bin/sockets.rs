@@ -29,8 +29,9 @@ impl Session {
 
 fn session(socket: TcpStream, is_attached: bool) -> ChildSpec<Session> {
     if !is_attached {
-        let _socket = Some(socket);
-        return ChildSpec::from_value(Session { _socket });
+        return ChildSpec::from_value(Session {
+            _socket: Some(socket),
+        });
     }
     let events = stream::poll_fn(move |task| socket.poll_read_ready(task).map(Result::ok));
     ChildSpec::<Session>::from_fn(|cx| {

@@ -35,7 +35,7 @@ pub(super) fn next_number() -> u64 {
 }
 
 #[message]
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(super) enum Step {
     Attach,
     Every,

@@ -121,7 +121,9 @@ impl OwnedChildren {
         let (last_resort, left) = (MonitorId::next(), Arc::clone(&children));
         let kill = move |_| {
             let left = std::mem::take(&mut *left.lock());
-            left.values().for_each(|child| child.signal(Signal::Kill));
+            for child in left.values() {
+                child.signal(Signal::Kill);
+            }
         };
         header.monitor(Watcher::new(last_resort, kill).awaiting_end());
         Self {

@@ -172,12 +172,13 @@ fn run_for<R>(actor: &Current, code: impl FnOnce() -> R) -> Outcome<R> {
 
 async fn outcome<R>(answer: oneshot::Receiver<Outcome<R>>) -> R {
     let _paused = pause_virtual_time();
-    match answer.await.map(|it| it.map_err(|reason| *reason)) {
-        Ok(Ok(result)) => result,
+    let ended = "the value of an `OnThread` was dropped with the actor that made it";
+    let outcome = answer.await.unwrap_or_else(|_| panic!("{ended}"));
+    match outcome.map_err(|reason| *reason) {
+        Ok(result) => result,
         // The signal interrupts the handler at this wait.
-        Ok(Err(ExitReason::LeaseExpired)) => pending().await,
-        Ok(Err(panic)) => panics::pass_on(panic),
-        Err(_) => panic!("the value of an `OnThread` was dropped with the actor that made it"),
+        Err(ExitReason::LeaseExpired) => pending().await,
+        Err(panic) => panics::pass_on(panic),
     }
 }
 

@@ -22,11 +22,11 @@ struct Saver {
 impl Saver {
     #[init]
     async fn new(log: Log, #[saved] count: u64, cx: &mut Context<Self>) -> Self {
-        let _device = Device::open(log.clone(), cx).await;
+        let device = Device::open(log.clone(), cx).await;
         Self {
             count,
             log,
-            _device,
+            _device: device,
         }
     }
 

@@ -60,7 +60,7 @@ async fn jobs_run_in_order_on_the_values_thread_also_in_virtual_time() {
         };
         join_all((0..10).map(|_| device.run(job))).await
     });
-    assert_eq!(counts, Vec::from_iter(0..10));
+    assert_eq!(counts, (0..10).collect::<Vec<_>>());
 }
 
 #[tokio::test]
