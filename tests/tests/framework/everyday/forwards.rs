@@ -48,20 +48,21 @@ async fn forwarded_calls_keep_their_order_at_a_full_mailbox() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_forwarded_call_takes_no_room_from_a_sender_that_has_waited_longer() {
+async fn a_stalled_mailbox_takes_only_so_many_forwarded_calls() {
     let (system, puppet, log) = stage_with(|spec| spec.mailbox(1)).await;
-    let router = router(&system).await;
-    puppet.slowly(Some(1_000), SECOND / 10).cast().unwrap();
-    let waiting = async {
-        puppet
-            .slowly(Some(1_001), SECOND / 10)
-            .cast_when_room()
-            .await
-            .unwrap();
-        puppet.item(Some(1_002)).await
-    };
-    let (waited, ()) = tokio::join!(biased; waiting, route(&router, &puppet, 100));
-    assert_eq!((waited, log.take().len()), (Ok(()), 103));
+    puppet.slowly(None, SECOND).cast().unwrap();
+    let router = Puppet::spec("router", Log::default()).mailbox(20_000);
+    let router = system.spawn(router).await.unwrap();
+    let calls = (0..16_400).map(|it| router.route(puppet.clone(), it).into_future());
+    let replies = join_all(calls).await;
+    let answered = replies.iter().take_while(|it| it.is_ok()).count();
+    assert_eq!(answered, 1 + 16_384);
+    assert!(
+        replies[answered..]
+            .iter()
+            .all(|it| *it == Err(CallError::NoReply))
+    );
+    assert_eq!(log.take()[1..], texts(0..answered as u64));
 }
 
 #[tokio::test(start_paused = true)]

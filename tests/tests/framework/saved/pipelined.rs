@@ -278,6 +278,14 @@ async fn a_forward_overtakes_no_waiting_cast_and_a_gone_receiver_refuses_at_once
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_later_cast_does_not_overtake_a_held_forward() {
+    let stage = Stage::with(|spec, _| spec.store(MemoryStore::default())).await;
+    assert_eq!(stage.ledger.forward_and_cast().await, Ok(1));
+    settle().await;
+    assert_eq!(stage.seen(), [1, 2]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn neither_a_stuck_receiver_nor_its_own_mailbox_stops_the_actor_for_ever() {
     let stage = Stage::with(|spec, store| spec.store(store).mailbox(2)).await;
     stage.ledger.flood_itself(10).await.unwrap();

@@ -112,6 +112,12 @@ impl Ledger {
         self.add(1, cx).await.unwrap();
     }
 
+    #[pipelined]
+    pub fn forward_and_cast(&mut self, reply: ReplyPort<u64>) {
+        self.audit.note(1).forward(reply);
+        self.audit.note(2).cast().unwrap();
+    }
+
     /// Ignores that its second save is too large.
     #[pipelined]
     pub async fn add_carelessly(&mut self, cx: &mut Context<Self>) -> u64 {
