@@ -11,6 +11,7 @@ use benches::figures::{self, figure};
 use benches::{WORKERS, runtime};
 use futures_util::stream;
 use quorate::prelude::*;
+use tokio::io::ReadBuf;
 use tokio::net::{TcpListener, TcpStream};
 
 const ROUNDS: usize = 9;
@@ -22,7 +23,7 @@ struct Session {
 
 #[actor(local)]
 impl Session {
-    pub fn readable(&mut self, _: Option<()>) {
+    pub fn readable(&mut self, _: Option<usize>) {
         unreachable!("no client writes");
     }
 }
@@ -33,7 +34,9 @@ fn session(socket: TcpStream, is_attached: bool) -> ChildSpec<Session> {
             _socket: Some(socket),
         });
     }
-    let events = stream::poll_fn(move |task| socket.poll_read_ready(task).map(Result::ok));
+    let events = stream::poll_fn(move |task| {
+        (socket.poll_peek(task, &mut ReadBuf::new(&mut [0]))).map(Result::ok)
+    });
     ChildSpec::<Session>::from_fn(|cx| {
         let attached = cx.attach(events, |me, it| me.readable(it));
         attached.map(|_| Session { _socket: None })
@@ -49,13 +52,17 @@ async fn shutdown(count: usize, is_attached: bool) -> std::io::Result<f64> {
     let mut clients = Command::new(std::env::current_exe()?);
     clients.args([count.to_string(), listener.local_addr()?.to_string()]);
     let mut clients = clients.stdin(Stdio::piped()).spawn()?;
+    let mut sessions = Vec::new();
     for _ in 0..count {
         let spec = session(listener.accept().await?.0, is_attached);
-        system.spawn(spec).await.expect("the actor starts");
+        sessions.push(system.spawn(spec).await.expect("the actor starts"));
     }
     let began = Instant::now();
     system.shutdown().await.expect("the actors stop");
     let took = began.elapsed();
+    for session in &sessions {
+        assert_eq!(ActorRef::gone(session).await, ExitReason::Shutdown);
+    }
     // This closes the standard input of the clients first.
     clients.wait()?;
     Ok(took.as_secs_f64())
