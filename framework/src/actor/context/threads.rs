@@ -9,6 +9,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tokio::runtime::Handle;
+use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 use tracing::Span;
@@ -269,6 +270,8 @@ impl ActorThreads {
             () = killed => {}
             () = slow => {}
         }
+        self.0
+            .retain_mut(|it| it.ended.try_recv() == Err(TryRecvError::Empty));
         log_failure!(
             actor,
             WARN,

@@ -23,6 +23,7 @@ use crate::actor::request::reply::{Port, ReplyPort};
 use crate::actor::turn::sends;
 use crate::header::{current, panics};
 use crate::runtime::erased::{BoxFuture, erased};
+use crate::runtime::log_limiter::log_limited;
 
 impl<M: Method> Request<'_, M> {
     /// Makes this call for the caller that waits at `reply`, and sends the reply there.
@@ -211,5 +212,5 @@ fn poll_now(future: &mut (dyn Future<Output = ()> + Unpin)) -> Poll<()> {
 }
 
 fn failed(actor: &str, method: &str, error: &dyn std::error::Error) {
-    tracing::warn!(target: "quorate::forward", actor, method, %error, "a forwarded message failed");
+    log_limited!(target: "quorate::forward", WARN, "a forwarded message failed", actor, method, %error);
 }

@@ -9,7 +9,7 @@ use std::fmt::{Display, Write as _};
 use std::io;
 
 use crate::actor::request::handler_error::{NOT_SHOWN, known_text};
-use crate::header::panics;
+use crate::header::{Header, panics};
 use crate::runtime::log_limiter::log_limited;
 
 /// The most sources that a text has. The bound also ends a chain that is a circle.
@@ -49,6 +49,15 @@ pub(crate) fn log_init_error(actor: &'static str, error: &dyn Error) {
     });
     if let Some(error) = text {
         log_limited!(target: "quorate::exit", ERROR, "the `#[init]` of an actor has failed", actor, error);
+    }
+}
+
+/// Logs the error of a `cx.fail` if its alternate form adds to the text that the exit reason has.
+#[cold]
+pub(crate) fn log_causes(actor: &Header, error: &dyn Display) {
+    let (actor, short, error) = (actor.type_name(), displayed(error), alternate(error));
+    if error != short {
+        log_limited!(target: "quorate::exit", ERROR, "an actor has called `cx.fail`", actor, error);
     }
 }
 

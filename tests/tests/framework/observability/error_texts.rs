@@ -74,6 +74,10 @@ impl Recorder {
         Err(denied()).context("cannot open the microphone")
     }
 
+    pub fn give_up(&self, cx: &mut Context<Self>) {
+        cx.fail(self.anyhow().unwrap_err());
+    }
+
     pub fn number(&self) -> Result<(), u32> {
         Err(4711)
     }
@@ -149,6 +153,21 @@ fn a_failed_cast_logs_its_error_with_the_sources_or_else_its_type() {
     assert_logged(&lines, &["\"anyhow\"", WITH_SOURCE]);
     assert_logged(&lines, &["\"number\"", "error=\"4711\""]);
     assert_logged(&lines, &["\"mute\"", "error_texts::Mute"]);
+}
+
+#[test]
+fn the_causes_of_a_failure_are_in_the_log_and_not_in_the_exit_reason() {
+    if run_alone(the_causes_of_a_failure_are_in_the_log_and_not_in_the_exit_reason) {
+        return;
+    }
+    let lines = log_of(async |system| {
+        let spec = Recorder::spec(true).restart(Restart::Temporary);
+        let recorder = system.spawn(spec).await.unwrap();
+        recorder.give_up().await.unwrap();
+        let reason = ExitReason::error("cannot open the microphone");
+        assert_eq!(ActorRef::gone(&recorder).await, reason);
+    });
+    assert_logged(&lines, &["Recorder", WITH_SOURCE]);
 }
 
 #[test]
