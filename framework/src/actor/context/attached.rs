@@ -42,6 +42,10 @@ pub struct Attachment {
 impl Attachment {
     /// Drops the stream or the timer. The actor begins to handle none of its messages from now on,
     /// not even those in the mailbox or the final `None`.
+    ///
+    /// The stream's task drops it a moment later, so a port or a file may still be open when this
+    /// returns. To wait for that, give the stream to a [child](Context::spawn_child), and
+    /// [terminate](crate::System::terminate) the child.
     pub fn cancel(&self) {
         if let Some(source) = self.source.upgrade() {
             source.cancel();
@@ -61,8 +65,8 @@ impl<A: Actor> Context<A> {
     /// `None`: `cx.attach(lines, |me, line| me.line(line))`.
     ///
     /// The stream waits while the actor is busy, without a deadline, and leaves room for other
-    /// senders. All attachments of an actor together have at most 32 messages in its mailbox, and
-    /// fill at most a quarter of it, or one place.
+    /// senders. All streams of an actor together have at most 32 items in its mailbox, and fill at
+    /// most an eighth of it, or one place. While the actor is slow, they have only one item there.
     ///
     /// The stream belongs to this incarnation. It is dropped when the actor ends or is
     /// reinitialised, and never delays a shutdown. Items that wait in the mailbox then are

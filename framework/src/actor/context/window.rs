@@ -6,6 +6,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, Semaphore};
@@ -13,13 +14,56 @@ use tokio::sync::{Notify, Semaphore};
 use crate::header::link::{ExitSignal, LinkEnd};
 use crate::mutations::ActorMutation;
 use crate::runtime::erased::{BoxFuture, erased};
+use crate::runtime::stopwatch::RoughStart;
 
-/// The most messages of all attachments of an actor that wait in its mailbox.
-const WINDOW_MAX: usize = 32;
+/// The most items of all streams of an actor that wait in its mailbox. The same goes for ticks.
+const PLACES_MAX: usize = 32;
+
+/// A message that waits in the mailbox for longer than this takes its place out of the window.
+const WAIT_MAX: Duration = Duration::from_millis(100);
+
+/// The places for one kind of attachment. They begin as one, and only a fast actor gets more, so
+/// that a call does not wait behind many slow items.
+struct Places {
+    free: Semaphore,
+    /// The free and the taken places.
+    count: AtomicUsize,
+    max: usize,
+}
+
+impl Places {
+    fn new(mailbox_bound: usize) -> Self {
+        Self {
+            free: Semaphore::new(1),
+            count: AtomicUsize::new(1),
+            // Both kinds together take a quarter, because a mailbox also counts up to as many
+            // messages that have been handled.
+            max: (mailbox_bound / 8).clamp(1, PLACES_MAX),
+        }
+    }
+
+    fn give_back(&self, waited: Duration) {
+        let resize = |to: &dyn Fn(usize) -> usize| {
+            let allowed = |count| Some(to(count)).filter(|it| (1..=self.max).contains(it));
+            (self
+                .count
+                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, allowed))
+            .is_ok()
+        };
+        let freed = if waited > WAIT_MAX {
+            1 - usize::from(resize(&|count| count - 1))
+        } else {
+            1 + usize::from(self.free.available_permits() == 0 && resize(&|count| count + 1))
+        };
+        self.free.add_permits(freed);
+    }
+}
 
 /// The share of a mailbox that the attachments of one incarnation may fill.
 pub(super) struct Window {
-    places: Semaphore,
+    items: Places,
+    /// Intervals have their own places, or they would take turns with all streams.
+    ticks: Places,
     /// The streams that are not over, or whose last item is still in the mailbox.
     streams: AtomicUsize,
     is_draining: AtomicBool,
@@ -32,10 +76,9 @@ pub(super) struct Window {
 
 impl Window {
     pub(super) fn new(actor: Weak<dyn LinkEnd>, bound: usize) -> Arc<Self> {
-        // A quarter, because a mailbox also counts up to as many messages that have been handled.
-        let places = Semaphore::new((bound / 4).clamp(1, WINDOW_MAX));
         Arc::new(Self {
-            places,
+            items: Places::new(bound),
+            ticks: Places::new(bound),
             streams: AtomicUsize::new(0),
             is_draining: AtomicBool::new(false),
             draining: Notify::new(),
@@ -50,7 +93,8 @@ impl Window {
 
     /// Makes all tickets invalid, and lets no attachment send again.
     pub(super) fn close(&self) {
-        self.places.close();
+        self.items.free.close();
+        self.ticks.free.close();
     }
 
     /// Lets the streams end without a further item. The future sends the mark of the drain again
@@ -112,8 +156,19 @@ impl Source {
     #[inline]
     pub(super) async fn ticket(self: &Arc<Self>) -> Option<Ticket> {
         // The ticket gives the place back.
-        self.window.places.acquire().await.ok()?.forget();
-        Some(Ticket(Arc::clone(self)))
+        self.places().free.acquire().await.ok()?.forget();
+        Some(Ticket {
+            source: Arc::clone(self),
+            issued: RoughStart::now(),
+        })
+    }
+
+    #[inline]
+    fn places(&self) -> &Places {
+        match self.kind {
+            SourceKind::Stream => &self.window.items,
+            SourceKind::Interval => &self.window.ticks,
+        }
     }
 
     pub(super) fn cancel(&self) {
@@ -127,7 +182,7 @@ impl Source {
 
     #[inline]
     pub(super) fn is_over(&self) -> bool {
-        self.is_cancelled.load(Ordering::SeqCst) || self.window.places.is_closed()
+        self.is_cancelled.load(Ordering::SeqCst) || self.places().free.is_closed()
     }
 }
 
@@ -142,25 +197,28 @@ impl Drop for Source {
 }
 
 /// The place of one message in the window of its actor.
-pub(crate) struct Ticket(Arc<Source>);
+pub(crate) struct Ticket {
+    source: Arc<Source>,
+    issued: RoughStart,
+}
 
 impl Ticket {
     /// Returns whether the message must not be handled any more.
     #[inline]
     pub(crate) fn is_void(&self) -> bool {
-        self.0.is_over() && !ActorMutation::HandlesVoidItems.is_planted()
+        self.source.is_over() && !ActorMutation::HandlesVoidItems.is_planted()
     }
 
     pub(crate) fn is_dispensable(&self) -> bool {
-        self.0.is_dispensable()
+        self.source.is_dispensable()
     }
 }
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        self.0.window.places.add_permits(1);
-        if self.0.kind == SourceKind::Interval {
-            self.0.taken.notify_one();
+        self.source.places().give_back(self.issued.elapsed());
+        if self.source.kind == SourceKind::Interval {
+            self.source.taken.notify_one();
         }
     }
 }

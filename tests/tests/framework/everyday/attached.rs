@@ -39,16 +39,50 @@ async fn no_item_is_lost_between_threads() {
 
 #[tokio::test(start_paused = true)]
 async fn many_fast_streams_leave_room_for_other_senders() {
-    for (bound, room) in [(2, 1), (8, 6), (1_024, 992)] {
+    for (bound, room) in [(2, 1), (16, 14), (1_024, 992)] {
         let (_system, puppet, _) = stage_with(|spec| spec.mailbox(bound)).await;
         within!(puppet, |_, cx| for _ in 0..100 {
-            cx.attach(stream::iter(0..), |me, it| me.slowly(it, SECOND))
+            let time = |item| if item < Some(10) { MILLI } else { 60 * SECOND };
+            cx.attach(stream::iter(0..), move |me, it| me.slowly(it, time(it)))
                 .unwrap();
         });
         sleep(SECOND * 21 / 2).await;
         let accepted = (0..bound).filter(|_| puppet.item(None).cast().is_ok());
         assert_eq!(accepted.count(), room, "of {bound}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_call_waits_behind_few_items_of_a_slow_method() {
+    let (_system, puppet, _) = stage().await;
+    within!(puppet, |_, cx| {
+        let time = |item| if item < Some(1_000) { MILLI } else { SECOND };
+        drop(cx.attach(stream::iter(0..), move |me, it| me.slowly(it, time(it))));
+    });
+    sleep(100 * SECOND).await;
+    assert_eq!(puppet.item(None).await, Ok(()), "after fast items");
+
+    let (_system, puppet, _) = stage().await;
+    within!(puppet, |_, cx| {
+        drop(cx.attach(stream::iter(0..), |me, it| me.slowly(it, SECOND)));
+    });
+    for round in 0..10 {
+        sleep(MILLI).await;
+        assert_eq!(puppet.item(None).await, Ok(()), "round {round}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_interval_keeps_its_period_beside_many_busy_streams() {
+    let (_system, puppet, log) = stage().await;
+    within!(puppet, |_, cx| {
+        for _ in 0..1_000 {
+            drop(cx.attach(stream::iter(0..), |me, it| me.slowly(it, 10 * MILLI)));
+        }
+        cx.every(SECOND, |me| me.item(None)).unwrap();
+    });
+    sleep(SECOND * 21 / 2).await;
+    assert_eq!(log.take().iter().filter(|it| *it == "end").count(), 10);
 }
 
 #[tokio::test(start_paused = true)]
@@ -108,11 +142,7 @@ fn a_successor_gets_no_item_and_the_lost_ones_are_logged() {
         });
         sleep(10 * SECOND).await;
         assert_eq!(log.take(), ["puppet has stopped", "puppet starts"]);
-        assert_eq!(
-            taken.load(SeqCst),
-            33,
-            "an actor that ends reads no further"
-        );
+        assert_eq!(taken.load(SeqCst), 2, "an actor that ends reads no further");
         assert!(lines.take().iter().any(|it| it.contains("not delivered")));
     });
 }
