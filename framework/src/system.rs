@@ -2,24 +2,22 @@
 //!
 //! A process may have several systems, which share nothing but the runtime they run on.
 
+mod drain;
+
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
-use crate::actor::refs::raw_ref::To;
 use crate::actor::system::System;
 use crate::error::Error;
-use crate::header::exit::ExitReason;
-use crate::header::link::{ExitSignal, LinkEnd, Via};
 use crate::header::signals::Signal;
-use crate::header::{HeaderRef, current, panics};
-use crate::id::{ActorId, NodeId, random};
+use crate::header::{HeaderRef, panics};
+use crate::id::{NodeId, random};
 use crate::message::schema::SchemaFile;
 use crate::metrics;
 use crate::remote::node_table::NodeTable;
-use crate::runtime::erased::erased;
 use crate::runtime::inline::{self, InlinePolicy};
 use crate::supervision::root::Root;
 use crate::supervision::tree::Tree;
@@ -141,68 +139,6 @@ impl System {
             ended.await,
             Ok(Err(ChildError::Stuck | ChildError::SelfWait))
         )
-    }
-
-    /// Lets an actor handle every message that it has accepted, and then ends it as
-    /// [`terminate`](Self::terminate) does. Later messages may be lost. Its
-    /// [attached](crate::Context::attach) streams are dropped without a final `None`, and each item
-    /// that was taken from them is handled.
-    ///
-    /// There is no deadline. For one, wrap this in a timeout, and call `terminate` after it.
-    ///
-    /// Returns false if some messages may not have been handled, or if the actor is stuck:
-    ///
-    /// - The actor has ended, or ends before it has handled all. If it is restarted, it is
-    ///   terminated nevertheless. A restart that was over before this call does not count.
-    /// - The ref is not that of an actor which [`spawn`](Self::spawn) or
-    ///   [`spawn_child`](crate::Context::spawn_child) has started. Nothing happens to a supervisor
-    ///   or to its children, and a warning is logged.
-    /// - A handler of the actor itself has called this, and cannot wait. The actor is drained
-    ///   after that handler.
-    ///
-    /// # Cancel safety
-    /// When this future is dropped before the messages are handled, the actor runs on, but perhaps
-    /// without its streams.
-    pub async fn drain<A: Actor>(&self, actor: &ActorRef<A>) -> bool {
-        let raw = ActorRef::raw(actor);
-        let cell = match &raw.to {
-            To::Local(cell) if cell.header.is_gone() || !raw.may_reach(cell) => return false,
-            To::Local(cell)
-                if cell.children().is_none() && Root::of(self).has_child(&cell.header) =>
-            {
-                cell
-            }
-            _ => {
-                tracing::warn!(
-                    target: "quorate::supervision", actor = A::NAME,
-                    "nothing was drained: `drain` ends only an actor that this system has spawned, and no supervisor or child of one"
-                );
-                return false;
-            }
-        };
-        self.drain_cell(Arc::clone(cell) as _, cell.header_ref())
-            .await
-    }
-
-    async fn drain_cell(&self, cell: Arc<dyn LinkEnd>, actor: HeaderRef) -> bool {
-        let (life, (reached, mark)) = (actor.life.load(), oneshot::channel());
-        // The mark would lie behind the end mark, and say nothing of the messages before that.
-        let is_running = life.is_alive() && !life.is_ending() && !life.is_stopping();
-        cell.deliver_exit(ExitSignal {
-            via: Via::Drain(reached),
-            actor: ActorId::OUTSIDE,
-            reason: ExitReason::Shutdown,
-        });
-        let (system, is_own_turn) = (self.clone(), current::is(actor.id));
-        let draining = async move {
-            let is_drained = mark.await == Ok(life.incarnation()) && is_running;
-            system.terminate_header(actor).await && is_drained
-        };
-        if is_own_turn {
-            self.runtime().spawn(erased(draining));
-            return false;
-        }
-        draining.await
     }
 
     /// As [`terminate`](Self::terminate), for an actor whose lease has expired.

@@ -18,8 +18,8 @@ use std::sync::{Arc, MutexGuard, Weak};
 
 use tokio::sync::oneshot;
 
-use crate::header::Header;
 use crate::header::exit::ExitReason;
+use crate::header::{Header, HeaderRef};
 use crate::id::ActorId;
 use crate::runtime::lock::Mutex;
 
@@ -130,8 +130,29 @@ pub(crate) enum Via {
     /// The incarnation with this number. The signal was sent without a link.
     Incarnation(u64),
     /// Whichever incarnation finds it. This is the mark of a [drain](crate::System::drain), which
-    /// ends no actor, and is answered with the number of that incarnation.
-    Drain(oneshot::Sender<u64>),
+    /// ends no actor.
+    Drain(oneshot::Sender<MarkReached>),
+}
+
+/// The answer to the mark of a drain.
+#[derive(Debug)]
+pub(crate) struct MarkReached {
+    pub(crate) incarnation: u64,
+    /// The children that the incarnation owns, except for supervisors.
+    pub(crate) children: Vec<Drainable>,
+}
+
+/// An actor whose mailbox takes the mark of a drain.
+#[derive(Clone)]
+pub(crate) struct Drainable {
+    pub(crate) cell: Arc<dyn LinkEnd>,
+    pub(crate) header: HeaderRef,
+}
+
+impl fmt::Debug for Drainable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.header.id.fmt(f)
+    }
 }
 
 /// The cell of a linked actor, without its type.

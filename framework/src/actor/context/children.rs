@@ -20,6 +20,7 @@ use crate::actor::start::start_error::StartError;
 use crate::actor::system::{Starting, System};
 use crate::actor::turn::sends;
 use crate::header::deadlock::Callee;
+use crate::header::link::Drainable;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::header::policy::{Restart, Shutdown};
 use crate::header::signals::Signal;
@@ -73,7 +74,10 @@ impl<A: Actor> Context<A> {
         let (actor, child) = spec.build(self.system(), None)?.into_parts();
         // A start that calls this actor is then reported as a deadlock.
         let _edge = current::wait_for(|| Callee::Local(child.header_ref()), "init");
-        let (monitor, starting) = self.start_child(child);
+        let (monitor, starting) = self.start_child(OwnedChild {
+            child,
+            drainable: ActorRef::raw(&actor).drainable(),
+        });
         let started = starting.finished().await;
         if started.is_err() {
             self.take_monitor(monitor);
@@ -81,11 +85,11 @@ impl<A: Actor> Context<A> {
         started.map(|()| actor)
     }
 
-    fn start_child(&mut self, child: Arc<dyn Child>) -> (MonitorId, Starting) {
+    fn start_child(&mut self, owned: OwnedChild) -> (MonitorId, Starting) {
         let (system, monitor) = (self.system().clone(), MonitorId::next());
-        let watcher = self.watcher(monitor, child.header().id);
-        child.header().monitor_before_start(watcher.awaiting_end());
-        (monitor, self.children().start(monitor, child, &system))
+        let header = owned.child.header();
+        header.monitor_before_start(self.watcher(monitor, header.id).awaiting_end());
+        (monitor, self.children().start(monitor, owned, &system))
     }
 
     fn children(&mut self) -> &OwnedChildren {
@@ -101,10 +105,16 @@ impl<A: Actor> Context<A> {
     }
 }
 
+struct OwnedChild {
+    child: Arc<dyn Child>,
+    /// `None` for a supervisor.
+    drainable: Option<Drainable>,
+}
+
 /// The children of one incarnation.
 pub(super) struct OwnedChildren {
     /// The children whose `Down` the owner has not handled, by their monitors.
-    children: Arc<Mutex<BTreeMap<MonitorId, Arc<dyn Child>>>>,
+    children: Arc<Mutex<BTreeMap<MonitorId, OwnedChild>>>,
     /// The owner's monitor of itself, which kills the children if the owner cannot stop them: it is
     /// given up as stuck, or dropped with its runtime.
     last_resort: MonitorId,
@@ -117,11 +127,11 @@ pub(super) struct OwnedChildren {
 impl OwnedChildren {
     fn new(header: &HeaderRef, shutdown: Shutdown) -> Self {
         let (parent, owner) = Parent::owning(header);
-        let children = Arc::new(Mutex::new(BTreeMap::<_, Arc<dyn Child>>::new()));
+        let children = Arc::new(Mutex::new(BTreeMap::<_, OwnedChild>::new()));
         let (last_resort, left) = (MonitorId::next(), Arc::clone(&children));
         let kill = move |_| {
             let left = std::mem::take(&mut *left.lock());
-            for child in left.values() {
+            for OwnedChild { child, .. } in left.values() {
                 child.signal(Signal::Kill);
             }
         };
@@ -135,11 +145,17 @@ impl OwnedChildren {
         }
     }
 
-    fn start(&self, monitor: MonitorId, child: Arc<dyn Child>, system: &System) -> Starting {
+    fn start(&self, monitor: MonitorId, owned: OwnedChild, system: &System) -> Starting {
         let (reply, answer) = oneshot::channel();
-        self.children.lock().insert(monitor, Arc::clone(&child));
+        let child = Arc::clone(&owned.child);
+        self.children.lock().insert(monitor, owned);
         (system.root()).add_owned(Arc::clone(&child), &self.parent, reply);
         Starting::new(system, child, answer)
+    }
+
+    pub(super) fn drainable(&self) -> Vec<Drainable> {
+        let children = self.children.lock();
+        (children.values().filter_map(|it| it.drainable.clone())).collect()
     }
 
     /// Forgets the child of this monitor. Returns whether there was one.
@@ -152,7 +168,7 @@ impl OwnedChildren {
     pub(super) async fn end(&self, owner: &Header, system: &System) {
         self.owner.end();
         let mut headers = Vec::new();
-        for (monitor, child) in &*self.children.lock() {
+        for (monitor, OwnedChild { child, .. }) in &*self.children.lock() {
             child.header().demonitor(*monitor);
             headers.push(child.header_ref());
         }

@@ -18,7 +18,7 @@ use crate::actor::request::{CastError, Interface, Method};
 use crate::actor::start::spec::type_of;
 use crate::actor::turn::sends;
 use crate::header::exit::ExitReason;
-use crate::header::link::ExitError;
+use crate::header::link::{Drainable, ExitError};
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::header::ref_name::RefName;
 use crate::header::signals::Signal;
@@ -191,6 +191,17 @@ impl<A: Actor> RawRef<A> {
             To::Remote(_) => None,
             To::Redirected(target) => target.sent_as.as_ref()?.local_header(),
         }
+    }
+
+    /// Returns `None` for a supervisor, and for a ref that is not bound to this process.
+    pub(crate) fn drainable(&self) -> Option<Drainable> {
+        let To::Local(cell) = &self.to else {
+            return None;
+        };
+        cell.children().is_none().then(|| Drainable {
+            cell: Arc::clone(cell) as _,
+            header: cell.header_ref(),
+        })
     }
 
     /// Signals an actor in this process. Does nothing for an actor on another node.

@@ -9,21 +9,12 @@ use quorate::testing::{Log, TestLease, settle};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::puppet::{Puppet, SECOND, on_stop, script, stage, stage_with, within};
+use super::puppet::{Puppet, SECOND, child_of, on_stop, script, stage, stage_with, within};
 
 #[supervisor]
 struct Team {
     #[child]
     worker: Puppet,
-}
-
-async fn child_of(parent: &ActorRef<Puppet>, name: &'static str) -> ActorRef<Puppet> {
-    within!(parent, |me, cx| {
-        let spec = Puppet::spec(name, me.log.clone());
-        let child = cx.spawn_child(spec).await.unwrap();
-        me.log.take();
-        child
-    })
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

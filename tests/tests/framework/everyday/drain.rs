@@ -9,7 +9,7 @@ use quorate::prelude::*;
 use quorate::testing::settle;
 use tokio::time::{sleep, timeout};
 
-use super::puppet::{Puppet, SECOND, script, stage, stage_with, texts, within};
+use super::puppet::{Puppet, SECOND, child_of, script, stage, stage_with, texts, within};
 
 #[tokio::test(start_paused = true)]
 async fn a_full_mailbox_is_handled_without_a_deadline_and_exits_are_not_trapped() {
@@ -61,6 +61,67 @@ async fn an_actor_that_drains_itself_does_not_wait_for_itself() {
     ActorRef::gone(&puppet).await;
     assert!(!is_drained);
     assert_eq!(log.take(), ["1", "puppet has stopped"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_includes_the_children_and_their_results() {
+    let (system, parent, log) = stage().await;
+    let child = child_of(&parent, "child").await;
+    let grandchild = child_of(&child, "grandchild").await;
+    let quitter = child_of(&parent, "quitter").await;
+    let to = parent.clone();
+    let report =
+        script(move |_, _| Box::pin(async move { to.slowly(None, SECOND).cast().unwrap() }));
+    (0..3).for_each(|it| grandchild.slowly(Some(it), 10 * SECOND).cast().unwrap());
+    grandchild.play(report).cast().unwrap();
+    let quit = script(|_, cx| {
+        Box::pin(async {
+            sleep(SECOND).await;
+            cx.stop();
+        })
+    });
+    quitter.play(quit).cast().unwrap();
+    assert!(system.drain(&parent).await);
+    let handled = ["0", "1", "2", "end", "puppet has stopped"];
+    assert_eq!(log.take()[2..7], handled);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_child_that_fails_on_the_way_is_reported() {
+    let (system, parent, _) = stage().await;
+    let child = child_of(&parent, "child").await;
+    child.slowly(None, SECOND).cast().unwrap();
+    child.crash().cast().unwrap();
+    assert!(!system.drain(&parent).await);
+    assert!(ActorRef::is_gone(&parent));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_child_that_drains_its_parent_does_not_wait_for_itself() {
+    let (_system, parent, _) = stage().await;
+    let (child, drained) = (child_of(&parent, "child").await, parent.clone());
+    assert!(!within!(child, |_, cx| cx.system().drain(&drained).await));
+    assert_eq!(ActorRef::gone(&parent).await, ExitReason::Shutdown);
+    assert_eq!(ActorRef::gone(&child).await, ExitReason::Shutdown);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_call_to_the_actor_that_waits_for_the_drain_is_a_deadlock() {
+    let (_system, parent, log) = stage().await;
+    let child = child_of(&parent, "child").await;
+    within!(parent, |_, cx| {
+        let parent = cx.me();
+        let ask = script(|me, _| {
+            Box::pin(async move {
+                let answer = parent.item(None).await;
+                let is_deadlock = matches!(answer, Err(CallError::Deadlock { .. }));
+                me.log.add(format!("deadlock: {is_deadlock}"));
+            })
+        });
+        child.play(ask).cast().unwrap();
+        cx.system().drain(&child).await
+    });
+    assert_eq!(log.take()[0], "deadlock: true");
 }
 
 #[tokio::test(start_paused = true)]

@@ -115,6 +115,16 @@ pub(super) async fn stage_with(
     (system, puppet, log)
 }
 
+/// Lets a puppet own another, and empties their log.
+pub(super) async fn child_of(parent: &ActorRef<Puppet>, name: &'static str) -> ActorRef<Puppet> {
+    within!(parent, |me, cx| {
+        let spec = Puppet::spec(name, me.log.clone());
+        let child = cx.spawn_child(spec).await.unwrap();
+        me.log.take();
+        child
+    })
+}
+
 pub(super) fn texts(numbers: impl Iterator<Item = u64>) -> Vec<String> {
     numbers.map(|it| it.to_string()).collect()
 }

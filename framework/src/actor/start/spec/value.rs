@@ -20,7 +20,7 @@ impl<A: Actor> ChildSpec<A> {
 
     /// Like [`from_value`](Self::from_value), for an actor that needs its context to start:
     /// `ChildSpec::from_fn(|cx| Connection::new(socket, cx))`. `start` may return [all that
-    /// `#[init]` may](IntoStart).
+    /// `#[init]` may](IntoStart). It cannot be async, so do whatever waits before you make the spec.
     pub fn from_fn<R: IntoStart<A>>(
         start: impl FnOnce(&mut Context<A>) -> R + Send + 'static,
     ) -> Self {
