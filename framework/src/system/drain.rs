@@ -92,7 +92,7 @@ fn all_handled(actor: Drainable) -> BoxFuture<'static, bool> {
 /// Sends a mark at once. The future has the actor's children, or `None` if it has ended earlier.
 fn mark(actor: &Drainable) -> impl Future<Output = Option<Vec<Drainable>>> + use<> {
     let (Drainable { cell, header }, (reached, answer)) = (actor.clone(), oneshot::channel());
-    // The mark of an actor that ends lies behind the end mark, and says nothing of earlier messages.
+    // In an actor that ends, this mark lies behind the end mark, and so proves nothing.
     let running = running_incarnation(&header);
     cell.deliver_exit(ExitSignal {
         via: Via::Drain(reached),

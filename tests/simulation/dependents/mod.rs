@@ -1,7 +1,7 @@
 //! Attachments, tasks and children end with their incarnation, in whichever way that ends.
 //!
-//! The [`host`] draws them together with panics, failed saves, stops and kills: in one system, where
-//! it is also drained, and as a singleton under all faults.
+//! The [`host`] draws them together with panics, failed saves, stops and kills: in one system,
+//! where it is also drained, and as a singleton under all faults.
 
 mod host;
 

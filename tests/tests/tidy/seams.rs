@@ -5,6 +5,7 @@ use crate::sources::{Rule, keeps};
 
 /// The seams, and the parts that no simulation runs.
 const ALLOWED: &[&str] = &[
+    "framework/src/actor/context/threads",
     "framework/src/runtime/machine",
     "framework/src/runtime/scheduler/stall_monitor",
     "framework/src/testing",

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::actor::Actor;
-use crate::actor::context::Ticket;
+use crate::actor::context::WindowTicket;
 use crate::actor::durable::once::OnceDelivery;
 use crate::actor::request::Refusal;
 use crate::header::link::ExitSignal;
@@ -72,7 +72,7 @@ pub(crate) struct MessageExt<A: Actor> {
     /// Set for the result of a pipe.
     pub(crate) pipe: Option<Box<OpenWork>>,
     /// Set for an item of an attached stream, and for the message of an interval.
-    pub(crate) ticket: Option<Ticket>,
+    pub(crate) ticket: Option<WindowTicket>,
 }
 
 impl<A: Actor> MessageExt<A> {

@@ -2,7 +2,7 @@
 
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::context::Ticket;
+use crate::actor::context::WindowTicket;
 use crate::actor::request::{Failure, Refusal};
 use crate::header::panics;
 use crate::metrics;
@@ -21,7 +21,7 @@ fn refuse_now<A: Actor>(item: Item<A>, refusal: &Refusal) {
         return;
     };
     let ticket = ext.as_ref().and_then(|it| it.ticket.as_ref());
-    if ticket.is_some_and(Ticket::is_dispensable) {
+    if ticket.is_some_and(WindowTicket::is_dispensable) {
         return drop(envelope);
     }
     // The first method of a pipe has run, so its caller must not send the call again.

@@ -13,7 +13,7 @@ use futures_core::Stream;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep};
 
-use super::window::{Source, SourceKind, Window};
+use super::window::{MailboxWindow, Source, SourceKind};
 use super::{Context, TooManyTasks};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt};
@@ -99,7 +99,7 @@ impl<A: Actor> Context<A> {
     /// }
     ///
     /// fn sum_of(numbers: impl Stream<Item = u64> + Send + 'static) -> ChildSpec<Sum> {
-    ///     ChildSpec::from_fn(|cx| cx.attach(numbers, |me, it| me.number(it)).map(|_| Sum(0)))
+    ///     ChildSpec::<Sum>::from_fn(|cx| cx.attach(numbers, |me, n| me.number(n)).map(|_| Sum(0)))
     /// }
     /// ```
     pub fn attach<S, M>(
@@ -173,7 +173,7 @@ impl<A: Actor> Context<A> {
     fn feed(&mut self, kind: SourceKind) -> Feed<A> {
         let cell = Arc::clone(&self.cell);
         let (_, bound) = cell.mailbox().filled();
-        let make = || Window::new(Arc::downgrade(&cell) as _, bound);
+        let make = || MailboxWindow::new(Arc::downgrade(&cell) as _, bound);
         let source = Source::new(self.dependents().window.get_or_insert_with(make), kind);
         Feed {
             cell,

@@ -6,14 +6,14 @@ use tokio::time::Instant;
 
 use super::children::OwnedChildren;
 use super::threads::ActorThreads;
-use super::window::Window;
+use super::window::MailboxWindow;
 use crate::actor::system::System;
 use crate::header::Header;
 
 /// The parts of an incarnation that run beside it, other than its plain tasks. Few actors have any.
 #[derive(Default)]
 pub(super) struct Dependents {
-    pub(super) window: Option<Arc<Window>>,
+    pub(super) window: Option<Arc<MailboxWindow>>,
     pub(super) children: Option<OwnedChildren>,
     pub(super) threads: ActorThreads,
     /// The beginning of the newest pipe or source, if the system was shutting down by then.

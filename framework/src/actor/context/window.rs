@@ -1,8 +1,8 @@
-//! [`Window`]: the share of a mailbox for the attachments of one state (S18).
+//! [`MailboxWindow`]: the share of a mailbox for the attachments of one state (S18).
 //!
-//! Each message of an attachment has a [`Ticket`], which takes a place in the window until the
-//! message leaves the mailbox. The message loop refuses a message whose attachment was cancelled,
-//! or whose window was closed by a restart or a reinitialisation.
+//! Each message of an attachment has a [`WindowTicket`], which takes a place in the window until
+//! the message leaves the mailbox. The message loop refuses a message whose attachment was
+//! cancelled, or whose window was closed by a restart or a reinitialisation.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
@@ -60,7 +60,7 @@ impl Places {
 }
 
 /// The share of a mailbox that the attachments of one incarnation may fill.
-pub(super) struct Window {
+pub(super) struct MailboxWindow {
     items: Places,
     /// Intervals have their own places, or they would take turns with all streams.
     ticks: Places,
@@ -74,7 +74,7 @@ pub(super) struct Window {
     actor: Weak<dyn LinkEnd>,
 }
 
-impl Window {
+impl MailboxWindow {
     pub(super) fn new(actor: Weak<dyn LinkEnd>, bound: usize) -> Arc<Self> {
         Arc::new(Self {
             items: Places::new(bound),
@@ -132,7 +132,7 @@ pub(super) enum SourceKind {
 
 /// The state of one attachment, which its task shares with its messages.
 pub(super) struct Source {
-    pub(super) window: Arc<Window>,
+    pub(super) window: Arc<MailboxWindow>,
     kind: SourceKind,
     is_cancelled: AtomicBool,
     /// Notified when the message of an interval has left the mailbox.
@@ -140,7 +140,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub(super) fn new(window: &Arc<Window>, kind: SourceKind) -> Arc<Self> {
+    pub(super) fn new(window: &Arc<MailboxWindow>, kind: SourceKind) -> Arc<Self> {
         if kind == SourceKind::Stream {
             window.streams.fetch_add(1, Ordering::SeqCst);
         }
@@ -154,10 +154,10 @@ impl Source {
 
     /// Waits for a place in the window. `None` when the window is closed.
     #[inline]
-    pub(super) async fn ticket(self: &Arc<Self>) -> Option<Ticket> {
+    pub(super) async fn ticket(self: &Arc<Self>) -> Option<WindowTicket> {
         // The ticket gives the place back.
         self.places().free.acquire().await.ok()?.forget();
-        Some(Ticket {
+        Some(WindowTicket {
             source: Arc::clone(self),
             issued: RoughStart::now(),
         })
@@ -197,12 +197,12 @@ impl Drop for Source {
 }
 
 /// The place of one message in the window of its actor.
-pub(crate) struct Ticket {
+pub(crate) struct WindowTicket {
     source: Arc<Source>,
     issued: RoughStart,
 }
 
-impl Ticket {
+impl WindowTicket {
     /// Returns whether the message must not be handled any more.
     #[inline]
     pub(crate) fn is_void(&self) -> bool {
@@ -214,7 +214,7 @@ impl Ticket {
     }
 }
 
-impl Drop for Ticket {
+impl Drop for WindowTicket {
     fn drop(&mut self) {
         self.source.places().give_back(self.issued.elapsed());
         if self.source.kind == SourceKind::Interval {

@@ -18,6 +18,9 @@ fn r20_only_unexpected_exits_are_logged() {
         let (system, log) = (System::new("test"), Log::default());
         let (trio, _) = trio(&system, &log).await;
         ActorRef::stop(&trio.a);
+        settle_restarts().await;
+        assert!(matches!(&lines.take()[..], [line] if line.contains("permanent by default")));
+        ActorRef::stop(&trio.a);
         ActorRef::terminate_child(&trio, "b").await.unwrap();
         settle_restarts().await;
         assert_eq!(logged(), "");

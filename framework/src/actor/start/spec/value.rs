@@ -20,7 +20,10 @@ impl<A: Actor> ChildSpec<A> {
 
     /// Like [`from_value`](Self::from_value), for an actor that needs its context to start:
     /// `ChildSpec::from_fn(|cx| Connection::new(socket, cx))`. `start` may return [all that
-    /// `#[init]` may](IntoStart). It cannot be async, so do whatever waits before you make the spec.
+    /// `#[init]` may](IntoStart).
+    ///
+    /// `start` cannot be async, so do whatever waits before you make the spec. If the closure
+    /// itself sends messages, the compiler needs the actor's type: `ChildSpec::<Session>::from_fn`.
     pub fn from_fn<R: IntoStart<A>>(
         start: impl FnOnce(&mut Context<A>) -> R + Send + 'static,
     ) -> Self {
