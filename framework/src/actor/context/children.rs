@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
-use super::Context;
+use super::{Context, Owned};
 use crate::actor::Actor;
 use crate::actor::durable::pipeline;
 use crate::actor::refs::actor_ref::ActorRef;
@@ -100,9 +100,12 @@ impl<A: Actor> Context<A> {
 
     /// Returns this state as its children know it, if it has ever had any.
     pub(crate) fn as_owner(&self) -> Option<&Owner> {
-        let dependents = self.owned.as_ref()?.dependents.as_ref()?;
-        Some(&dependents.children.as_ref()?.owner)
+        owner_in(self.owned.as_deref())
     }
+}
+
+fn owner_in(owned: Option<&Owned>) -> Option<&Owner> {
+    Some(&owned?.dependents.as_ref()?.children.as_ref()?.owner)
 }
 
 struct OwnedChild {

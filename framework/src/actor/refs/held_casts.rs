@@ -91,6 +91,8 @@ pub(crate) struct HeldCasts<A: Actor> {
     send_or_hold: SendOrHold<A>,
     /// A pointer for the same reason.
     hold_call: HoldCall<A>,
+    /// A pointer to [`flushed`](Self::flushed) in a box, for the same reason.
+    pub(crate) boxed_flush: fn(&Self) -> BoxFuture<'_, ()>,
 }
 
 type HoldCall<A> = fn(&Arc<HeldCasts<A>>, &Arc<RedirectTarget<A>>, &mut Option<Sending>);
@@ -166,6 +168,7 @@ impl<A: Actor> HeldCasts<A> {
             progress: Notify::new(),
             send_or_hold: Self::send_or_hold,
             hold_call: Self::hold_call_if_room,
+            boxed_flush: |casts| Box::pin(casts.flushed()),
         }
     }
 

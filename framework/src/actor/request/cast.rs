@@ -224,7 +224,7 @@ pub(crate) async fn wait_for_room<A: Actor>(
     located: &RawRef<A>,
 ) -> Option<Reservation> {
     match (held_by(to), &located.to) {
-        (Some(casts), _) => casts.flushed().await,
+        (Some(casts), _) => (casts.boxed_flush)(casts).await,
         (None, To::Remote(remote)) => return Some(remote.link.wait_for_room(remote.target).await),
         (None, To::Local(_) | To::Redirected(_)) => {}
     }

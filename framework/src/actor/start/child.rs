@@ -69,8 +69,15 @@ pub(crate) trait Child: Send + Sync + 'static {
     /// Forgets the spec, and frees the name.
     fn remove(&self);
 
+    /// Asks the child to end: the present incarnation, and a start that waits for its end.
+    fn signal(&self, signal: Signal) {
+        self.header().signal_from_parent(signal);
+    }
+}
+
+impl dyn Child {
     /// Removes a child that has not started, and waits until nothing is left of it.
-    fn discard(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+    pub(crate) fn discard(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
         Box::pin(async {
             self.close();
             let mut headers = Vec::new();
@@ -80,11 +87,6 @@ pub(crate) trait Child: Send + Sync + 'static {
             }
             self.remove();
         })
-    }
-
-    /// Asks the child to end: the present incarnation, and a start that waits for its end.
-    fn signal(&self, signal: Signal) {
-        self.header().signal_from_parent(signal);
     }
 }
 

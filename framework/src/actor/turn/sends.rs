@@ -57,11 +57,11 @@ pub(crate) fn take_back() {
     }
 }
 
-/// Runs code whose requests do no harm when they are repeated, such as the search for an actor.
+/// Counts no request until the result is dropped. This is for requests that do no harm when they
+/// are repeated, such as the search for an actor.
 #[inline]
-pub(crate) fn uncounted<T>(work: impl FnOnce() -> T) -> T {
-    let _before = current::is_counted().then(|| Restore(COUNT.get()));
-    work()
+pub(crate) fn pause() -> Option<impl Drop> {
+    current::is_counted().then(|| Restore(COUNT.get()))
 }
 
 #[cold]

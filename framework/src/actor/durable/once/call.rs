@@ -184,7 +184,11 @@ impl<'a, M: Method> IntoFuture for OnceCall<'a, M> {
         };
         Box::pin(async move {
             let mut call = pin!(self.run());
-            let result = poll_fn(|task| sends::uncounted(|| call.as_mut().poll(task))).await;
+            let result = poll_fn(|task| {
+                let _uncounted = sends::pause();
+                call.as_mut().poll(task)
+            })
+            .await;
             result.inspect_err(count)
         })
     }
