@@ -7,6 +7,7 @@ mod host;
 
 use std::sync::Arc;
 
+use quorate::host::ActorMutation;
 use quorate::testing::{Simulation, note, random_below};
 use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
 use quorate_regions::prelude::*;
@@ -14,6 +15,7 @@ use quorate_regions::testing::TestCluster;
 use tokio::time::sleep;
 
 use self::host::{Host, SEEN, Step, next_number};
+use crate::planted::is_found;
 use crate::sweeps::some_faults;
 use crate::{Outcome, handlers, observer, one_of, seed_count};
 
@@ -30,14 +32,32 @@ fn attachments_end_with_each_instance_of_a_singleton() {
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
-fn finds_dependents_that_outlive_their_incarnation() {
-    use quorate::host::ActorMutation::{HandlesVoidItems, LeavesChildren, PinsNoDependent};
+fn finds_an_item_of_an_old_attachment() {
+    is_found(
+        ActorMutation::HandlesVoidItems,
+        in_one_system,
+        "old attachment",
+    );
+}
 
-    use crate::planted::is_found;
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_child_that_outlives_its_parent() {
+    is_found(
+        ActorMutation::LeavesChildren,
+        in_one_system,
+        "outlived its parent",
+    );
+}
 
-    is_found(HandlesVoidItems, in_one_system, "old attachment");
-    is_found(LeavesChildren, in_one_system, "outlived its parent");
-    is_found(PinsNoDependent, in_one_system, "reached a successor");
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_message_of_a_dependent_at_a_successor() {
+    is_found(
+        ActorMutation::PinsNoDependent,
+        in_one_system,
+        "reached a successor",
+    );
 }
 
 async fn pause(millis_max: u64) {
