@@ -369,7 +369,7 @@ impl<A: Actor> ActorCell<A> {
     fn begin(
         self: Arc<Self>,
         report: Report,
-        make: impl FnOnce(Option<Arc<tracing::Span>>, Report) -> Incarnation<A>,
+        make: fn(Option<Arc<tracing::Span>>, Report) -> Incarnation<A>,
     ) {
         let span = span(&self.header, &report).map(Arc::new);
         let incarnation = make(span, report.clone());
