@@ -6,6 +6,14 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 pub enum ActorMutation {
+    /// The field keeps its changes when a turn is undone.
+    UndoKeepsField,
+    /// The staged changes of a turn are written although it is undone.
+    UndoKeepsStaged,
+    /// A checkpoint leaves the reminder that is served.
+    CheckpointKeepsReminder,
+    /// A reminder is removed although the write of its autosaved turn has failed.
+    EndsFailedReminder,
     /// A record also has the changes of later saves (T1).
     WritesLaterChanges,
     /// Changes are written back before their record is confirmed (T2).

@@ -111,3 +111,4 @@ macro_rules! __simulation_hooks {
         };
     };
 }
+pub use crate::actor::durable::autosave::Autosaved;

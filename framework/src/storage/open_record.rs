@@ -142,10 +142,13 @@ impl OpenRecord {
         mut changes: Vec<Change>,
         serving: Option<u64>,
     ) -> impl Future<Output = Result<(Contents, bool), SaveError>> + use<> {
-        if self.changes_indexes(&changes) {
-            changes.insert(1, Change::Entry(EntryChange::Indexes));
+        let new_state = Change::last_state(&changes);
+        let keeps_state = new_state.is_none();
+        if let (Some((at, new)), Some(indexes)) = (new_state, self.store.indexes())
+            && indexes.differ(self.state(), new)
+        {
+            changes.insert(at + 1, Change::Entry(EntryChange::Indexes));
         }
-        let keeps_state = !matches!(changes.first(), Some(Change::State(_) | Change::Forget));
         let mut next = Contents {
             state: self.saved.state.as_ref().filter(|_| keeps_state).cloned(),
             extras: self.saved.extras.clone(),
@@ -195,15 +198,6 @@ impl OpenRecord {
             }
             Ok((next, adds_value))
         }
-    }
-
-    fn changes_indexes(&self, changes: &[Change]) -> bool {
-        let new = match changes.first() {
-            Some(Change::State(state)) => Some(state),
-            Some(Change::Forget) => None,
-            _ => return false,
-        };
-        (self.store.indexes()).is_some_and(|it| it.differ(self.state(), new))
     }
 
     /// Returns whether the idempotency keys are entries after these changes (T9).

@@ -300,7 +300,7 @@ fn allow_unused_context(mut method: MethodInput) -> MethodInput {
         if let FnArg::Typed(typed) = argument {
             typed
                 .attrs
-                .retain(|attribute| !attribute.path().is_ident("saved"));
+                .retain(|attribute| !super::saved_state::is_mark(attribute));
         }
         if let FnArg::Typed(typed) = argument
             && let syn::Type::Reference(reference) = &*typed.ty

@@ -197,7 +197,13 @@ impl Param {
 
     /// Returns the `#[saved]` of the parameter, if it has one.
     pub(crate) fn saved(&self) -> Option<&Attribute> {
-        with_names(&self.attrs, &["saved"]).into_iter().next()
+        with_names(&self.attrs, super::saved_state::MARKS)
+            .into_iter()
+            .next()
+    }
+
+    pub(crate) fn is_autosaved(&self) -> bool {
+        (self.saved()).is_some_and(|it| it.path().is_ident("autosaved"))
     }
 
     /// Returns the earlier types of the saved state: `Old` of `#[saved(from = Old)]`.
@@ -210,6 +216,10 @@ impl Param {
 
     /// Returns the type of the saved state: `T` of the parameter's `Option<T>`.
     pub(crate) fn saved_type(&self) -> Option<&Type> {
+        // Only a field can be autosaved, and its own type may be an `Option`.
+        if self.is_autosaved() {
+            return None;
+        }
         let segment = last_segment(&self.ty).filter(|segment| segment.ident == "Option")?;
         type_argument(segment)
     }

@@ -14,6 +14,13 @@ use crate::diag::Problems;
 pub(super) const ONE_STATE: &str =
     "an actor has one saved state: put both parts into a struct with `#[message]`";
 
+/// The attributes that mark a saved state.
+pub(super) const MARKS: &[&str] = &["saved", "autosaved"];
+
+pub(super) fn is_mark(attribute: &Attribute) -> bool {
+    MARKS.iter().any(|it| attribute.path().is_ident(it))
+}
+
 /// The type of a state, and the earlier types of `#[saved(from = Old)]`.
 pub(super) struct StateTypes {
     pub(super) own: Type,
@@ -24,6 +31,7 @@ pub(super) struct StateTypes {
 pub(super) struct SavedField {
     member: Member,
     types: StateTypes,
+    is_autosaved: bool,
     all: Fields,
 }
 
@@ -72,7 +80,7 @@ impl StateTypes {
 pub(super) fn take_marks(fields: &mut Fields) -> Vec<(usize, Attribute)> {
     let mut marks = Vec::new();
     for (index, field) in fields.iter_mut().enumerate() {
-        let own = field.attrs.extract_if(.., |it| it.path().is_ident("saved"));
+        let own = field.attrs.extract_if(.., |it| is_mark(it));
         marks.extend(own.map(|mark| (index, mark)));
     }
     marks
@@ -103,7 +111,13 @@ impl SavedField {
             older: older.iter().map(|it| actor.replace_in(it)).collect(),
         };
         let all = item.fields.clone();
-        Some(Self { member, types, all })
+        let is_autosaved = mark.path().is_ident("autosaved");
+        Some(Self {
+            member,
+            types,
+            is_autosaved,
+            all,
+        })
     }
 
     /// Adds the bounds that a generic struct needs. The user may have written them on the impl.
@@ -122,7 +136,7 @@ impl SavedField {
     /// Generates the constant of `ActorPolicy`.
     pub(super) fn constant(&self) -> TokenStream {
         let (member, own, schemas) = (&self.member, &self.types.own, self.types.schemas());
-        let allow_lints = allow_lints();
+        let (allow_lints, is_autosaved) = (allow_lints(), self.is_autosaved);
         quote! {
             #allow_lints
             const FIELD_WITH_SAVED: ::core::option::Option<::quorate::__private::SavedField<Self>> =
@@ -135,6 +149,7 @@ impl SavedField {
                     encode: |__actor| {
                         ::quorate::__private::encode_field::<Self, #own>(__actor.map(|__actor| &__actor.#member))
                     },
+                    is_autosaved: #is_autosaved,
                 });
         }
     }
@@ -146,6 +161,9 @@ impl SavedField {
         let default = quote_spanned!(own.span()=> <#own as ::core::default::Default>::default());
         let start = generics.params.is_empty().then(|| self.start(ident));
         let (allow_lints, only_one) = (allow_lints(), self.types.only_one());
+        let autosaved = (self.is_autosaved).then(
+            || quote!(impl #params ::quorate::__private::Autosaved for #ident #arguments #clause {}),
+        );
         quote! {
             #allow_lints
             const _: () = {
@@ -156,6 +174,8 @@ impl SavedField {
                 impl #params ::quorate::__private::HasSavedField<#own> for #ident #arguments #clause {
                     fn first_state() -> #own { #default }
                 }
+
+                #autosaved
 
                 #start
             };

@@ -23,6 +23,8 @@ pub struct SavedField<A> {
     pub load: fn(&mut A, &System, Option<StoredState>) -> Result<(), ExitReason>,
     /// Calls [`encode_field`] for the field of an actor, or else for the default of its type.
     pub encode: fn(Option<&A>) -> Option<StoredState>,
+    /// Whether the field has `#[autosaved]`.
+    pub is_autosaved: bool,
 }
 
 /// The knowledge about a field that its record does not have.
@@ -31,7 +33,7 @@ pub(super) enum FieldOrigin {
     /// A restart gives the field the state of the record, or else its default.
     #[default]
     Record,
-    /// An `#[init]` has made this of the record's state, and no state was saved since.
+    /// An `#[init]` or a load has made this of the record's state, and no state was saved since.
     Init(StoredState),
     /// The state was deleted, and none was saved since.
     Forgotten { is_checked: bool },
@@ -152,8 +154,14 @@ impl<A: Actor> ChildSpec<A> {
         Self::with_saved_state(move |cx, saved| {
             let start = Arc::clone(&start);
             Box::pin(async move {
-                let started = start(cx, saved.unwrap_or_else(A::first_state)).await?;
-                if let (Start::Ready(actor), Some(field)) = (&started, A::SAVED_FIELD)
+                let state = saved.unwrap_or_else(A::first_state);
+                if A::IS_AUTOSAVED {
+                    cx.any()
+                        .give_state_to_init(encode_field::<A, S>(Some(&state)));
+                }
+                let started = start(cx, state).await?;
+                if !A::IS_AUTOSAVED
+                    && let (Start::Ready(actor), Some(field)) = (&started, A::SAVED_FIELD)
                     && let Some((durable, first)) = cx.durable().zip((field.encode)(Some(actor)))
                 {
                     *durable.field_origin() = FieldOrigin::Init(first);
@@ -194,6 +202,7 @@ fn await_field<A: Actor>(cx: &mut Context<A>, awaits: bool) {
 impl FieldForm {
     pub(crate) const fn of<A: Actor>() -> Self {
         match (A::SAVED_FIELD, A::SAVED_SCHEMAS) {
+            (Some(_), _) if A::IS_AUTOSAVED => Self::Autosaved,
             (Some(_), _) => Self::Saved,
             (None, []) => Self::Stateless,
             (None, _) => Self::Kept,

@@ -4,6 +4,7 @@
 //! parts       the parts that an incarnation with a store has
 //! saving      one write
 //! field       the state as a field of the actor
+//! autosave/   turns that save that field by themselves
 //! reminders/  messages that an actor saves for itself, and their delivery
 //! tables/     typed and ordered entries
 //! events/     a table as a history that others subscribe to
@@ -16,6 +17,7 @@
 //! ```
 //! The saved data itself, with its bytes and its stores, is in [`storage`](crate::storage).
 
+pub(crate) mod autosave;
 mod effects;
 mod events;
 mod field;

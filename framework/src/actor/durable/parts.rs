@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use super::autosave::{Autosave, Staged};
 use super::events::Feeds;
 use super::field::FieldOrigin;
 use super::pipeline::{self, GateWriter, Pipeline};
@@ -30,6 +31,8 @@ pub(crate) struct Durable {
     /// Whether a start runs that has not seen the saved state, and so must not replace it.
     awaits_field: bool,
     field_origin: FieldOrigin,
+    /// Set for an actor with an `#[autosaved]` field.
+    autosave: Option<Box<Autosave>>,
     /// Whether the `#[init]` runs.
     pub(crate) is_starting: bool,
 }
@@ -46,6 +49,7 @@ impl Durable {
             writer: None,
             awaits_field: false,
             field_origin: FieldOrigin::Record,
+            autosave: None,
             is_starting: false,
         }
     }
@@ -65,6 +69,7 @@ impl Durable {
     ) -> Result<Option<StoredState>, ExitReason> {
         self.turn.begin_start(form);
         (self.field_origin, self.is_starting) = (FieldOrigin::Record, true);
+        self.autosave = (form == FieldForm::Autosaved).then(Box::default);
         self.load().await
     }
 
@@ -75,7 +80,7 @@ impl Durable {
                        be missing from this one";
             return Err(SaveError::Failed(why.to_owned()));
         }
-        if self.awaits_field && matches!(changes, [Change::State(_), ..]) {
+        if self.awaits_field && matches!(Change::last_state(changes), Some((_, Some(_)))) {
             let why = "its `#[init]` would replace a state that it has not seen; let it take the \
                        parameter `#[saved] state: State`";
             return Err(SaveError::Failed(why.to_owned()));
@@ -104,11 +109,14 @@ impl Durable {
 
     fn note_changes(&mut self, changes: &[Change]) {
         self.feeds.collect(changes);
-        self.field_origin = match changes.first() {
-            Some(Change::State(_)) => FieldOrigin::Record,
-            Some(Change::Forget) => FieldOrigin::Forgotten { is_checked: false },
-            _ => return,
+        self.field_origin = match Change::last_state(changes) {
+            Some((_, Some(_))) => FieldOrigin::Record,
+            Some((_, None)) => FieldOrigin::Forgotten { is_checked: false },
+            None => return,
         };
+        if let Some(autosave) = &mut self.autosave {
+            autosave.has_unsaved_start = false;
+        }
     }
 
     /// Returns the state that the `#[saved]` field would have after a restart.
@@ -182,6 +190,15 @@ impl Durable {
     /// See [`ReminderRunner::alarm`].
     pub(crate) fn alarm(&self) -> Option<Alarm> {
         self.reminders.alarm(&self.record)
+    }
+
+    pub(crate) fn autosave(&mut self) -> Option<&mut Autosave> {
+        self.autosave.as_deref_mut()
+    }
+
+    /// Returns the changes of the running turn, if the actor is autosaved.
+    pub(crate) fn staged(&self) -> Option<&Staged> {
+        Some(&self.autosave.as_ref()?.staged)
     }
 
     pub(super) fn await_field(&mut self, awaits: bool) {

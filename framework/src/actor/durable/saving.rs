@@ -5,7 +5,8 @@ use std::pin::Pin;
 use std::task::{self, Poll};
 use std::time::{Duration, SystemTime};
 
-use super::pipeline;
+use super::Durable;
+use super::pipeline::{self, Flushing, Pipeline};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::refs::actor_ref::ActorRef;
@@ -24,7 +25,7 @@ use crate::storage::{
 /// The longest name of a reminder.
 const NAME_BYTES_MAX: usize = 256;
 /// The most bytes of the entries and messages of one save.
-const ENTRY_BYTES_MAX: usize = 256 << 10;
+pub(super) const ENTRY_BYTES_MAX: usize = 256 << 10;
 
 /// The future of [`Context::save`] and [`Context::remind`]. Its methods add to the same write, so
 /// that all changes are saved or none.
@@ -54,6 +55,8 @@ enum Progress {
     /// The changes so far, or the error of the first change that cannot be saved.
     Collecting(Result<Vec<Change>, SaveError>),
     Writing(Storing<Contents>),
+    /// A checkpoint waits for the confirmation of its write.
+    Confirming(Flushing),
     Ended,
 }
 
@@ -74,6 +77,16 @@ impl<'c, A: Actor> Saving<'c, A> {
     #[doc(hidden)]
     pub fn context(&self) -> &Context<A> {
         self.cx
+    }
+
+    pub(super) fn stage_now(mut self) {
+        let cx = &mut self.cx.any();
+        let changes = self.write.take_changes();
+        match cx.autosave() {
+            // The end of the turn reports a refusal.
+            Some(autosave) => drop(autosave.stage(changes)),
+            None => log_not_saved(cx.header(), &no_store()),
+        }
     }
 
     pub(super) fn with_reply(mut self) -> Self {
@@ -192,6 +205,33 @@ impl Write {
         }
     }
 
+    fn take_changes(&mut self) -> Result<Vec<Change>, SaveError> {
+        match std::mem::replace(&mut self.progress, Progress::Ended) {
+            Progress::Collecting(changes) => changes,
+            _ => panic!("a save was changed after it had begun"),
+        }
+    }
+
+    /// Adds the changes to the turn of an autosaved actor. A write with a state is a checkpoint,
+    /// and goes on with all changes of the turn. Any other has ended.
+    fn join_turn(&mut self, durable: &mut Durable) -> Result<(), SaveError> {
+        let Some(autosave) = durable.autosave() else {
+            return Ok(());
+        };
+        let changes = self.take_changes();
+        let state = match changes.as_deref() {
+            Ok([Change::State(state), ..]) => Some(state.clone()),
+            _ => None,
+        };
+        autosave.stage(changes)?;
+        if let Some(state) = state {
+            let changes;
+            (changes, self.entry_bytes) = durable.take_checkpoint(state);
+            (self.progress, self.waits_for_reply) = (Progress::Collecting(Ok(changes)), false);
+        }
+        Ok(())
+    }
+
     fn fail(&self, cx: &mut AnyContext<'_>, error: SaveError) {
         if let Some(turn) = cx.turn() {
             turn.note_failed_save(error.clone());
@@ -204,6 +244,9 @@ impl Write {
         cx.reinitialise();
         if let Some(durable) = cx.durable() {
             durable.note_failed_save(self.entry_bytes.is_some());
+        }
+        if let Some(autosave) = cx.autosave() {
+            autosave.staged.refuse(error.clone());
         }
         if let Some(pipeline) = pipeline::running() {
             pipeline.fail_method(CallError::NotSaved(error));
@@ -252,6 +295,24 @@ impl Write {
         }
         if self.is_of_actor {
             cx.note_save(save);
+            if let Some(confirming) = pipeline::running().and_then(Pipeline::checkpoint) {
+                self.progress = Progress::Confirming(confirming);
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_confirmed(
+        &mut self,
+        cx: &mut AnyContext<'_>,
+        task: &mut task::Context<'_>,
+    ) -> Poll<Result<(), SaveError>> {
+        if !matches!(self.progress, Progress::Confirming(_)) {
+            task::ready!(self.poll_write(cx, task))?;
+        }
+        if let Progress::Confirming(confirming) = &mut self.progress {
+            task::ready!(confirming.as_mut().poll(task))?;
+            cx.note_save(LastSave::Confirmed);
         }
         Poll::Ready(Ok(()))
     }
@@ -261,7 +322,16 @@ impl Write {
         cx: &mut AnyContext<'_>,
         task: &mut task::Context<'_>,
     ) -> Poll<Result<(), SaveError>> {
-        let saved = task::ready!(self.poll_write(cx, task));
+        if self.is_of_actor
+            && matches!(self.progress, Progress::Collecting(_))
+            && let Some(durable) = cx.durable()
+        {
+            self.join_turn(durable)?;
+            if matches!(self.progress, Progress::Ended) {
+                return Poll::Ready(Ok(()));
+            }
+        }
+        let saved = task::ready!(self.poll_confirmed(cx, task));
         self.progress = Progress::Ended;
         if let Err(error) = &saved {
             log_not_saved(cx.header(), error);
@@ -288,6 +358,10 @@ impl Write {
 
     /// Has the actor reinitialised, unless the end of its turn resets a `#[saved]` field instead.
     fn drop_unpolled(&self, cx: &mut AnyContext<'_>) {
+        if let Some(autosave) = cx.autosave() {
+            autosave.staged.refuse(SaveError::dropped());
+            return;
+        }
         let had_entries = self.entry_bytes.is_some();
         cx.reinitialise();
         if cx
@@ -312,7 +386,18 @@ impl AnyContext<'_> {
 
     /// Makes a write of the framework's own, as a [`Saving`] does.
     pub(crate) async fn write(&mut self, changes: Vec<Change>) -> Result<(), SaveError> {
-        self.finish(Write::new(changes)).await
+        self.write_sized(changes, None).await
+    }
+
+    /// As [`write`](Self::write), for changes whose entries and messages have this size.
+    pub(super) async fn write_sized(
+        &mut self,
+        changes: Vec<Change>,
+        entry_bytes: Option<usize>,
+    ) -> Result<(), SaveError> {
+        let mut write = Write::new(changes);
+        write.entry_bytes = entry_bytes;
+        self.finish(write).await
     }
 
     /// Writes changes of entries that do no harm if the method makes them again.

@@ -83,7 +83,7 @@ impl<M: Method> Request<'_, M> {
             .to
             .pinned_for_caller()
             .unwrap_or_else(|| self.to.clone());
-        let (method, permission) = (self.method, pipeline::permission());
+        let (method, permission) = (self.method, pipeline::permission_for_message());
         let progress = Arc::new(Progress::default());
         let shared = Arc::clone(&progress);
         let call = async move {

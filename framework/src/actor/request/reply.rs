@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::actor::durable::pipeline::{GatedEffect, Pipeline};
+use crate::actor::durable::pipeline::{GatedEffect, HeldKind, Pipeline};
 use crate::actor::request::guard::GuardedPeer;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
@@ -255,10 +255,12 @@ impl<T> PortExt<T> {
             if let Some(work) = &mut self.answerer {
                 work.close();
             }
-            return gate.pipeline.hold(
-                (gate.effect)(self, reply),
-                is_error || gate.is_returned_error,
-            );
+            let kind = if is_error || gate.is_returned_error {
+                HeldKind::ReturnedError
+            } else {
+                HeldKind::Outcome
+            };
+            return gate.pipeline.hold((gate.effect)(self, reply), kind);
         }
         let Self {
             caller, answerer, ..

@@ -245,6 +245,9 @@ impl<A: Actor> ChildSpec<A> {
         if const { A::SAVED_FIELD.is_some() } {
             start = start.loading_field();
         }
+        if A::IS_AUTOSAVED {
+            start = start.autosaving();
+        }
         Self {
             start,
             mailbox: A::POLICY.mailbox,

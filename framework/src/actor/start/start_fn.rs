@@ -54,10 +54,15 @@ impl<A: Actor> Loader<A> {
     }
 }
 
-fn start_writer<A: Actor>(cx: &mut Context<A>, store: &Arc<dyn StateStore>) {
+pub(crate) fn start_writer<A: Actor>(cx: &mut Context<A>, store: &Arc<dyn StateStore>) {
     if A::HAS_PIPELINED {
         let (header, cell) = (cx.cell().header_ref(), Arc::clone(&cx.cell().arc()));
-        let writer = GateWriter::start(header, Arc::clone(store), Box::new(move || cell.notify()));
+        let writer = GateWriter::start(
+            header,
+            Arc::clone(store),
+            Box::new(move || cell.notify()),
+            A::IS_AUTOSAVED,
+        );
         if let Some(durable) = cx.durable() {
             durable.replace_writer(Some(writer));
         }

@@ -14,7 +14,7 @@ use super::verdict::{Continuation, MethodResult};
 use super::{ActorEnd, DeliveryKind, TurnAnswer, TurnFacts, sends};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
-use crate::actor::durable::{Events, reset_field};
+use crate::actor::durable::{Events, autosave, reset_field};
 use crate::actor::request::handler_error::MethodError;
 use crate::actor::request::reply::{Port, ReplyPort};
 
@@ -37,8 +37,11 @@ pub trait PlainReply<T> {
 
 impl<T: Send + 'static> PlainReply<T> for ReplyPort<T> {
     #[inline]
-    fn __finish<A: Actor>(self, _: &mut A, _: &mut Context<A>, _: bool, reply: T) {
+    fn __finish<A: Actor>(self, actor: &mut A, cx: &mut Context<A>, is_mut: bool, reply: T) {
         self.send_own(reply);
+        if A::IS_AUTOSAVED {
+            autosave::settle(actor, cx, is_mut);
+        }
     }
 
     #[inline]
@@ -63,6 +66,9 @@ impl<U: Send + 'static, E: Send + 'static> ReplyPort<Result<U, E>> {
             }
         }
         self.send_own(reply);
+        if A::IS_AUTOSAVED {
+            autosave::settle(actor, cx, is_mut);
+        }
     }
 
     #[inline]
@@ -87,8 +93,17 @@ impl<U: Send + 'static, E: Send + 'static> ReplyPort<Result<U, E>> {
 
 #[doc(hidden)]
 impl<T> ReplyPort<Events<T>> {
-    pub fn __finish<A: Actor>(self, _: &mut A, cx: &mut Context<A>, _: bool, reply: Events<T>) {
+    pub fn __finish<A: Actor>(
+        self,
+        actor: &mut A,
+        cx: &mut Context<A>,
+        is_mut: bool,
+        reply: Events<T>,
+    ) {
         self.send_own(refusal_of_subscriber(&cx.any()).map_or(reply, Events::refused));
+        if A::IS_AUTOSAVED {
+            autosave::settle(actor, cx, is_mut);
+        }
     }
 }
 
@@ -97,6 +112,9 @@ impl<T> ReplyPort<Events<T>> {
 pub fn end_port_method<A: Actor>(actor: &mut A, cx: &mut Context<A>, is_mut: bool) {
     if cx.durable().is_some() && cx.any().note_port(is_mut) {
         reset_field(actor, cx);
+    }
+    if A::IS_AUTOSAVED {
+        autosave::settle(actor, cx, is_mut);
     }
 }
 
@@ -184,6 +202,9 @@ impl AnyContext<'_> {
 
     fn note_result(&mut self, result: MethodResult, is_mut: bool, error: MethodError) -> bool {
         let end = self.exit().map(ActorEnd::of);
+        if let Some(autosave) = self.autosave() {
+            autosave.has_error = true;
+        }
         let Some(turn) = self.turn() else {
             return false;
         };

@@ -159,6 +159,18 @@ impl AnyContext<'_> {
         }
     }
 
+    /// Notes that an autosaved turn is undone, because a change could not be staged.
+    pub(crate) fn note_refused_turn(&mut self, error: SaveError) {
+        let Some(turn) = self.turn() else { return };
+        (turn.facts.fault, turn.save_error) = (Some(SaveFault::Dropped), Some(error));
+        // Any other delivery has a driver, which ends the turn.
+        if matches!(turn.facts.delivery, DeliveryKind::Call | DeliveryKind::Cast)
+            && let Some(verdict) = self.verdict(false)
+        {
+            self.end_turn(verdict);
+        }
+    }
+
     /// Returns the verdict on a method that has returned or panicked; `None` without a store.
     pub(crate) fn verdict(&mut self, has_panicked: bool) -> Option<TurnVerdict> {
         let asked = self.exit().map(ActorEnd::of);

@@ -45,6 +45,8 @@ pub(crate) enum FieldForm {
     Kept,
     /// The struct has a `#[saved]` field.
     Saved,
+    /// The struct has an `#[autosaved]` field, whose turns undo themselves.
+    Autosaved,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -78,7 +80,8 @@ pub(crate) enum LastSave {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SaveFault {
-    /// The last save was built, and dropped before its first poll.
+    /// The last save was built, and dropped before its first poll. For an autosaved actor, any
+    /// change that could not be staged.
     Dropped,
     /// The last save was refused, has failed, or is in doubt.
     Failed,
@@ -169,6 +172,9 @@ impl TurnFacts {
             DeliveryKind::Once if ActorMutation::KeepsFailedRead.is_planted() => is_unfinished,
             DeliveryKind::Once => is_unfinished || (self.has_error() && self.is_passing()),
             DeliveryKind::Durable => is_unfinished || self.has_error(),
+            DeliveryKind::Reminder { .. } if self.form == FieldForm::Autosaved => {
+                is_unfinished || self.has_error()
+            }
             DeliveryKind::Reminder { .. } => is_unfinished || self.result == MethodResult::Error,
             DeliveryKind::Subscription => {
                 !matches!(self.end, Some(ActorEnd::Panic | ActorEnd::Fail))
@@ -180,7 +186,7 @@ impl TurnFacts {
         match self.delivery {
             DeliveryKind::Call | DeliveryKind::Cast | DeliveryKind::Subscription => None,
             DeliveryKind::Reminder { .. } if repeats => Some(LastWrite::Postponement),
-            _ if repeats || self.is_aborted() || self.is_spoilt() => None,
+            _ if repeats || self.is_aborted() || self.is_spoilt() || self.loses_reply() => None,
             _ => Some(LastWrite::Receipt),
         }
     }
@@ -194,6 +200,8 @@ impl TurnFacts {
             }
             DeliveryKind::Once | DeliveryKind::Durable if has_failed_save => TurnAnswer::NotSaved,
             _ if self.fails_unsaved() => TurnAnswer::Exited,
+            _ if self.loses_reply() && self.end == Some(ActorEnd::Fail) => TurnAnswer::Exited,
+            _ if self.loses_reply() => TurnAnswer::NotSaved,
             DeliveryKind::Once if self.has_error() => TurnAnswer::Reply,
             DeliveryKind::Once | DeliveryKind::Durable if repeats => TurnAnswer::NotSaved,
             _ => TurnAnswer::Reply,
@@ -209,6 +217,7 @@ impl TurnFacts {
             && !ActorMutation::StopsAfterFailedWrite.is_planted();
         let has_stray_changes = match self.form {
             FieldForm::Saved => self.fault.is_some() && !self.has_error(),
+            FieldForm::Autosaved => false,
             FieldForm::Kept | FieldForm::Stateless => repeats && self.is_passing(),
         };
         match self.end {
@@ -247,6 +256,13 @@ impl TurnFacts {
         self.has_failed_read || self.may_be_retried
     }
 
+    /// Returns whether the method's value rests on changes after a checkpoint that were undone.
+    fn loses_reply(self) -> bool {
+        self.form == FieldForm::Autosaved
+            && !self.has_error()
+            && (self.fault.is_some() || self.end == Some(ActorEnd::Fail))
+    }
+
     fn is_aborted(self) -> bool {
         matches!(self.end, Some(ActorEnd::Panic | ActorEnd::Kill))
     }
@@ -265,9 +281,10 @@ impl TurnFacts {
     }
 
     /// Returns whether only a load can make the memory agree with the store again.
-    pub(super) fn is_spoilt(self) -> bool {
+    pub(crate) fn is_spoilt(self) -> bool {
+        let has_field = matches!(self.form, FieldForm::Saved | FieldForm::Autosaved);
         self.fault
-            .is_some_and(|it| it != SaveFault::Dropped || self.form != FieldForm::Saved)
+            .is_some_and(|it| it != SaveFault::Dropped || !has_field)
     }
 }
 

@@ -54,6 +54,15 @@ impl Change {
         Self::Remind(name.to_owned(), message, due)
     }
 
+    /// Returns the position of the last change of the state, and the state that it leaves.
+    pub(crate) fn last_state(changes: &[Self]) -> Option<(usize, Option<&StoredState>)> {
+        (changes.iter().enumerate().rev()).find_map(|(at, change)| match change {
+            Self::State(state) => Some((at, Some(state))),
+            Self::Forget => Some((at, None)),
+            _ => None,
+        })
+    }
+
     pub(crate) fn needs_time(&self, saved: &Contents) -> bool {
         match self {
             Self::Remind(.., DueTime::After(_) | DueTime::Every(_))

@@ -163,7 +163,13 @@ fn pipelined(actor: &Actor) -> Option<TokenStream> {
     });
     actor.messages.iter().any(is_marked).then(|| {
         quote! {
-            const HAS_PIPELINED: bool = true;
+            const HAS_PIPELINED: bool = {
+                ::core::assert!(
+                    !<Self as ::quorate::Actor>::IS_AUTOSAVED,
+                    "each method of an actor with an `#[autosaved]` field is pipelined: remove `#[pipelined]`",
+                );
+                true
+            };
 
             fn is_pipelined(__envelope: &#envelope_type) -> bool {
                 match *__envelope {

@@ -103,6 +103,8 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
             let ty = &param.ty;
             with_state = Some(if param.saved_type().is_some() {
                 quote!(with_saved_state)
+            } else if param.is_autosaved() {
+                quote_spanned!(ty.span()=> with_autosaved_field::<#ty, _>)
             } else {
                 quote_spanned!(ty.span()=> with_saved_field::<#ty, _>)
             });

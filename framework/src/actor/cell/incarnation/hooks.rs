@@ -5,8 +5,9 @@ use super::{Exit, Runner, start};
 use crate::actor::Actor;
 use crate::actor::any_actor::any_actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::cell::state::{ActorState, Turn};
+use crate::actor::cell::state::{ActorState, StateGuard, Turn};
 use crate::actor::context::AfterSave;
+use crate::actor::durable::autosave::{self, Hook};
 use crate::actor::durable::{check_forgotten, once, pipeline, reminders};
 use crate::actor::handler::run_method;
 use crate::actor::start::watch;
@@ -77,12 +78,14 @@ pub(super) fn begin_hook<A: Actor>(
                 pipeline::hook(cx, |cx| reminders::deliver(any_actor(actor, cx, None)))
             });
         }
+        Next::Continue if A::IS_AUTOSAVED => begin_autosaved(state, Hook::Continued),
         Next::Continue => {
             state.begin_handler(|actor, cx| {
                 pipeline::hook(cx, |cx| watch::hook(cx, |cx| actor.continued(cx)))
             });
         }
         Next::Tick(_) if const { A::TICKS.is_empty() } => {}
+        Next::Tick(index) if A::IS_AUTOSAVED => begin_autosaved(state, Hook::Tick(index)),
         Next::Tick(index) => {
             state.begin_handler(|actor, cx| {
                 pipeline::hook(cx, move |cx| watch::hook(cx, |cx| actor.tick(index, cx)))
@@ -90,7 +93,11 @@ pub(super) fn begin_hook<A: Actor>(
         }
         Next::Item(item) => match item.into_inner() {
             Item::Down(down) if state.get().cx.take_monitor(down.monitor) => {
-                state.begin_handler(|actor, cx| PooledFuture::new(actor.down(*down, cx)));
+                if A::IS_AUTOSAVED {
+                    begin_autosaved(state, Hook::Down(*down));
+                } else {
+                    state.begin_handler(|actor, cx| PooledFuture::new(actor.down(*down, cx)));
+                }
             }
             Item::Exit(signal) => {
                 let cx = &mut state.get().cx;
@@ -98,7 +105,11 @@ pub(super) fn begin_hook<A: Actor>(
                     .code()
                     .exit_signal(*signal, cx.traps_exits(), cx.any());
                 if let Some(info) = info.map_err(Exit::Ended)? {
-                    state.begin_handler(|actor, cx| PooledFuture::new(actor.info(info, cx)));
+                    if A::IS_AUTOSAVED {
+                        begin_autosaved(state, Hook::Info(info));
+                    } else {
+                        state.begin_handler(|actor, cx| PooledFuture::new(actor.info(info, cx)));
+                    }
                 }
             }
             // Only calls with a key and pipelined methods come here. The loop handles all others.
@@ -113,6 +124,7 @@ pub(super) fn begin_hook<A: Actor>(
                         .cloned();
                     let method = match call {
                         Some(call) => once::deliver(any_actor(actor, cx, Some(envelope)), call),
+                        None if A::IS_AUTOSAVED => autosave::method(actor, envelope, cx),
                         None if A::HAS_PIPELINED => {
                             PooledFuture::new(run_method(actor, envelope, cx))
                         }
@@ -129,4 +141,8 @@ pub(super) fn begin_hook<A: Actor>(
         },
     }
     Ok(())
+}
+
+fn begin_autosaved<A: Actor>(state: &mut StateGuard<'_, A>, hook: Hook) {
+    state.begin_handler(|actor, cx| autosave::hook(actor, cx, hook));
 }

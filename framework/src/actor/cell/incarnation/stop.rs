@@ -8,7 +8,7 @@ use crate::actor::Actor;
 use crate::actor::cell::state::{ActorState, Turn, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
 use crate::actor::context::{AnyContext, Context};
-use crate::actor::durable::{check_ever_saved, reset_field};
+use crate::actor::durable::{autosave, check_ever_saved, reset_field};
 use crate::actor::request::Refusal;
 use crate::header::Header;
 use crate::header::exit::{ExitReason, log_failure};
@@ -93,6 +93,9 @@ fn stopped_hook<'a, A: Actor>(
             .interruption(Signal::LeaseExpired)
             .is_none()
         {
+            if A::IS_AUTOSAVED {
+                return Some(autosave::stopped(actor, cx, exit.reason()));
+            }
             return Some(PooledFuture::new(actor.stopped(exit.reason(), cx)));
         }
     }

@@ -293,7 +293,7 @@ async fn finish(cx: &mut AnyContext<'_>, call: &OnceDelivery, id: u64) -> Result
         TurnAnswer::Reply => Ok(()),
     };
     if verdict.write == Some(LastWrite::Receipt) && lacks_write {
-        cx.write(Vec::new()).await.map_err(CallError::NotSaved)?;
+        cx.write_turn().await.map_err(CallError::NotSaved)?;
     }
     if !verdict.repeats {
         cx.system().repetitions().end(id);

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use tracing::{Instrument, Span};
 
 use super::effects::{CastTarget, GatedEffect};
-use super::gate::HELD_MAX;
+use super::gate::{HELD_MAX, HeldKind};
 use super::{Pipeline, running};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
@@ -75,7 +75,10 @@ fn hold_sending(
 ) {
     let unsent = UnsentCast(actor, None);
     let sending = async move { unsent.end(sending.await) }.instrument(Span::current());
-    pipeline.hold(GatedEffect::Cast(target, Box::pin(sending)), false);
+    pipeline.hold(
+        GatedEffect::Cast(target, Box::pin(sending)),
+        HeldKind::Message,
+    );
 }
 
 /// A held cast without its receiver and its message.
@@ -166,7 +169,7 @@ impl Drop for UnsentCast {
         static LIMITER: LogLimiter = LogLimiter::new();
         metrics::lost(self.0, "pipelined");
         if let Some(last_10s) = LIMITER.count() {
-            let dropped = "a save has failed, the sender has ended, or the actor takes no messages";
+            let dropped = "a save has failed, the turn was undone, the sender has ended, or the actor takes no messages";
             let why = self
                 .1
                 .as_ref()

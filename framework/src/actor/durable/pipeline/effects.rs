@@ -5,7 +5,7 @@ use std::pin::Pin;
 
 use tokio::sync::oneshot;
 
-use super::gate::Dropped;
+use super::gate::{Dropped, HeldKind};
 use super::running;
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::RawRef;
@@ -47,11 +47,21 @@ pub(super) fn fail((effects, error): Dropped<GatedEffect>) {
 /// Returns the wait of a task that the caller is about to start. It is over at once, unless the
 /// caller is a pipelined method. After an error the task must do nothing.
 pub(crate) fn permission() -> impl Future<Output = Result<(), CallError>> + Send + 'static {
+    permission_as(HeldKind::Outcome)
+}
+
+/// As [`permission`], for a task that only sends one message.
+pub(crate) fn permission_for_message()
+-> impl Future<Output = Result<(), CallError>> + Send + 'static {
+    permission_as(HeldKind::Message)
+}
+
+fn permission_as(kind: HeldKind) -> impl Future<Output = Result<(), CallError>> + Send + 'static {
     let held = running().map(|pipeline| {
         let (grant, granted) = oneshot::channel();
         pipeline.hold(
             GatedEffect::Answer(Box::new(|result| drop(grant.send(result)))),
-            false,
+            kind,
         );
         granted
     });
@@ -66,7 +76,10 @@ pub(crate) fn permission() -> impl Future<Output = Result<(), CallError>> + Send
 /// Holds `sending` behind the earlier casts to `to`, if the caller is a pipelined method.
 pub(crate) fn hold_as_cast<A: Actor>(to: &RawRef<A>, sending: Sending) {
     if let Some(pipeline) = running() {
-        pipeline.hold(GatedEffect::Cast(CastTarget::of(to), sending), false);
+        pipeline.hold(
+            GatedEffect::Cast(CastTarget::of(to), sending),
+            HeldKind::Message,
+        );
     }
 }
 
@@ -79,7 +92,7 @@ pub(crate) fn permission_to_send<A: Actor>(
         hold_as_cast(to, Box::pin(async { drop(ahead) }));
         passed
     });
-    let permission = permission();
+    let permission = permission_for_message();
     async move {
         if let Some(passed) = turn {
             let _ = passed.await;

@@ -40,11 +40,26 @@ pub(super) struct Gate<S, E> {
     /// The released effects that the driver has not carried out yet.
     leaving: usize,
     health: Health,
+    /// Whether each method is a transaction, which saves at its end and may be undone.
+    has_transactions: bool,
 }
 
 struct Collected<S, E> {
     state: Option<(S, usize)>,
-    effects: Vec<E>,
+    effects: Vec<(E, HeldKind)>,
+    /// Whether the method has waited for the gate, as before a call, since its last checkpoint.
+    has_called: bool,
+}
+
+/// The kinds of effects that a gate treats differently.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum HeldKind {
+    /// A cast or an item of a stream, which a later call of its method must not overtake.
+    Message,
+    /// A reply or the start of a task.
+    Outcome,
+    /// The `Err` of the running method, which rests on none of its saves.
+    ReturnedError,
 }
 
 enum Health {
@@ -59,7 +74,7 @@ enum Health {
 pub(super) type Dropped<E> = (Vec<E>, CallError);
 
 impl<S, E> Gate<S, E> {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(has_transactions: bool) -> Self {
         Self {
             collected: None,
             unwritten: None,
@@ -70,6 +85,7 @@ impl<S, E> Gate<S, E> {
             held: VecDeque::new(),
             leaving: 0,
             health: Health::Sound,
+            has_transactions,
         }
     }
 
@@ -123,6 +139,7 @@ impl<S, E> Gate<S, E> {
         self.collected = Some(Collected {
             state: None,
             effects: Vec::new(),
+            has_called: false,
         });
     }
 
@@ -130,22 +147,34 @@ impl<S, E> Gate<S, E> {
     pub(super) fn save(&mut self, state: S, bytes: usize) -> Result<(), SaveError> {
         self.check()?;
         self.collected.as_mut().ok_or(SaveError::InDoubt)?.state = Some((state, bytes));
+        // A transaction saves only what must never be undone (G14).
+        if self.has_transactions {
+            self.join_saves();
+        }
         Ok(())
     }
 
     /// Holds an effect (G3, G5). Of a method that has failed, only the `Err` that it returns is
     /// held, because any other reply may rest on a save that was dropped (G8).
-    pub(super) fn hold(&mut self, effect: E, is_returned_error: bool) -> Result<(), Dropped<E>> {
+    /// `is_own` is false for an effect of other code than the running method, such as a task.
+    pub(super) fn hold(
+        &mut self,
+        effect: E,
+        kind: HeldKind,
+        is_own: bool,
+    ) -> Result<(), Dropped<E>> {
         match &self.health {
             Health::Sound => {}
-            Health::Closed(_) if is_returned_error => {}
+            Health::Closed(_) if kind == HeldKind::ReturnedError => {}
             Health::Closed(error) | Health::Broken(error) => {
                 return Err((vec![effect], error.clone()));
             }
         }
         match &mut self.collected {
-            Some(collected) => collected.effects.push(effect),
-            None => self.held.push_back((self.joined, effect)),
+            Some(collected) if is_own || !self.has_transactions => {
+                collected.effects.push((effect, kind));
+            }
+            _ => self.held.push_back((self.joined, effect)),
         }
         Ok(())
     }
@@ -158,7 +187,35 @@ impl<S, E> Gate<S, E> {
         };
         let effects = collected.effects.drain(..);
         self.held
-            .extend(effects.map(|effect| (self.joined, effect)));
+            .extend(effects.map(|(effect, _)| (self.joined, effect)));
+        collected.has_called = false;
+    }
+
+    /// Lets all join that a call of the running method must not overtake (G4). A transaction has
+    /// saved nothing yet, so its replies and tasks stay (G13).
+    pub(super) fn join_before_call(&mut self) {
+        let Some(collected) = self.collected.as_mut().filter(|_| self.has_transactions) else {
+            return self.join();
+        };
+        let messages = (collected.effects).extract_if(.., |(_, kind)| *kind == HeldKind::Message);
+        self.held
+            .extend(messages.map(|(effect, _)| (self.joined, effect)));
+        collected.has_called = true;
+    }
+
+    pub(super) fn has_transactions(&self) -> bool {
+        self.has_transactions
+    }
+
+    /// Takes the effects of the running transaction back, except for its `Err` (G12). Also
+    /// returns whether it has made a call.
+    pub(super) fn undo(&mut self) -> (Vec<E>, bool) {
+        let Some(collected) = &mut self.collected else {
+            return (Vec::new(), false);
+        };
+        let undone =
+            (collected.effects).extract_if(.., |(_, kind)| *kind != HeldKind::ReturnedError);
+        (undone.map(|(it, _)| it).collect(), collected.has_called)
     }
 
     /// Lets only the saves of the running method join, because its effects wait for a further one.
@@ -179,10 +236,7 @@ impl<S, E> Gate<S, E> {
         if self.failure().is_none() {
             self.health = Health::Closed(error.clone());
         }
-        (
-            self.collected.take().map_or_else(Vec::new, |it| it.effects),
-            error,
-        )
+        (self.take_collected().collect(), error)
     }
 
     /// Returns the time of the next write; `None` while there is no state or no room for one.
@@ -251,9 +305,14 @@ impl<S, E> Gate<S, E> {
             self.health = Health::Broken(error.clone());
         }
         self.unwritten = None;
+        let collected = self.take_collected();
         let held = self.held.drain(first_dropped..).map(|(_, effect)| effect);
-        let collected = self.collected.take().into_iter().flat_map(|it| it.effects);
         (held.chain(collected).collect(), error)
+    }
+
+    fn take_collected(&mut self) -> impl Iterator<Item = E> + use<S, E> {
+        let collected = self.collected.take().into_iter();
+        collected.flat_map(|it| it.effects).map(|(it, _)| it)
     }
 
     fn effects(&self) -> usize {

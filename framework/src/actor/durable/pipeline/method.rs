@@ -36,6 +36,12 @@ impl<A: Actor> Context<A> {
     /// # Cancel safety
     /// May be dropped at any time. The saves go on.
     pub async fn flush(&mut self) -> Result<(), SaveError> {
+        const {
+            assert!(
+                !A::IS_AUTOSAVED,
+                "`cx.flush` cannot save an `#[autosaved]` field: write `cx.save(&self.field).await`"
+            );
+        }
         match flush() {
             Some(flushing) => flushing.await,
             None => Ok(()),
@@ -63,6 +69,12 @@ fn innermost() -> Option<Arc<Pipeline>> {
     RUNNING.with_borrow(Clone::clone)
 }
 
+/// Returns whether the caller is a method of this pipeline.
+pub(super) fn runs_in(pipeline: &Pipeline) -> bool {
+    current::is_pipelined()
+        && RUNNING.with_borrow(|it| it.as_deref().is_some_and(|it| std::ptr::eq(it, pipeline)))
+}
+
 /// Returns the wait of G4 if the caller is a pipelined method.
 #[inline]
 pub(crate) fn flush() -> Option<Flushing> {
@@ -71,7 +83,7 @@ pub(crate) fn flush() -> Option<Flushing> {
 
 #[cold]
 fn join_and_wait(pipeline: Arc<Pipeline>) -> Flushing {
-    pipeline.gate.lock().join();
+    pipeline.gate.lock().join_before_call();
     wait_until_empty(pipeline)
 }
 

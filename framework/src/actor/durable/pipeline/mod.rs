@@ -26,7 +26,10 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 pub(crate) use self::casts::{hold_cast, hold_message};
-pub(crate) use self::effects::{GatedEffect, hold_as_cast, permission, permission_to_send};
+pub(crate) use self::effects::{
+    GatedEffect, hold_as_cast, permission, permission_for_message, permission_to_send,
+};
+pub(crate) use self::gate::HeldKind;
 use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::GateWriter;
@@ -49,9 +52,9 @@ pub(crate) struct Pipeline {
 }
 
 impl Pipeline {
-    fn new() -> Self {
+    fn new(has_transactions: bool) -> Self {
         Self {
-            gate: Mutex::new(Gate::new()),
+            gate: Mutex::new(Gate::new(has_transactions)),
             work: Notify::new(),
             progress: Notify::new(),
             stall: Mutex::default(),
@@ -90,17 +93,35 @@ impl Pipeline {
     }
 
     /// See [`Gate::hold`].
-    pub(crate) fn hold(&self, effect: GatedEffect, is_returned_error: bool) {
-        let held = self.gate.lock().hold(effect, is_returned_error);
+    pub(crate) fn hold(&self, effect: GatedEffect, kind: HeldKind) {
+        let held = self.gate.lock().hold(effect, kind, method::runs_in(self));
         match held {
             Ok(()) => self.work.notify_one(),
             Err(dropped) => effects::fail(dropped),
         }
     }
 
+    /// Lets the running transaction join, and returns the wait for its write. `None` for a gate
+    /// without transactions.
+    pub(crate) fn checkpoint(self: Arc<Self>) -> Option<Flushing> {
+        let mut gate = self.gate.lock();
+        gate.has_transactions().then(|| gate.join())?;
+        drop(gate);
+        Some(method::wait_until_empty(self))
+    }
+
+    /// Undoes the effects of the running transaction. Returns whether it has made a call.
+    pub(crate) fn undo(&self, error: CallError) -> bool {
+        let (undone, has_called) = self.gate.lock().undo();
+        effects::fail((undone, error));
+        has_called
+    }
+
     /// See [`Gate::fail_method`].
     pub(crate) fn fail_method(&self, error: CallError) {
         self.fail(|gate| gate.fail_method(error));
+        // A transaction may have let a save join, of which the writer does not know yet.
+        self.work.notify_one();
     }
 
     fn fail(&self, change: impl FnOnce(&mut ActorGate) -> Dropped<GatedEffect>) {

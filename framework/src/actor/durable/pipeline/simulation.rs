@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::gate::{Dropped, Gate, HELD_MAX, WRITE_BYTES_MAX, WRITE_SPACING, WRITES_MAX};
+use super::gate::{Dropped, Gate, HELD_MAX, HeldKind, WRITE_BYTES_MAX, WRITE_SPACING, WRITES_MAX};
 use crate::actor::request::CallError;
 use crate::storage::SaveError;
 
@@ -101,7 +101,7 @@ impl Walk {
         let mut walk = Self {
             seed,
             fault,
-            gate: Gate::new(),
+            gate: Gate::new(false),
             now: Duration::ZERO,
             memory: State::default(),
             method: None,
@@ -340,13 +340,18 @@ impl Walk {
         self.answer_port()?;
         self.release()?;
         self.strays.extend(self.writes.drain(..));
-        (self.gate, self.memory, self.method) = (Gate::new(), self.stored.1.clone(), None);
+        (self.gate, self.memory, self.method) = (Gate::new(false), self.stored.1.clone(), None);
         ensure(self.open == 0, "a caller has got no answer")
     }
 
     fn hold(&mut self, changes: Vec<u64>, is_returned_error: bool) {
         let effect = (self.next_number(), changes);
-        self.open += usize::from(self.gate.hold(effect, is_returned_error).is_ok());
+        let kind = if is_returned_error {
+            HeldKind::ReturnedError
+        } else {
+            HeldKind::Outcome
+        };
+        self.open += usize::from(self.gate.hold(effect, kind, true).is_ok());
     }
 
     fn note_dropped(&mut self, (effects, _): &Dropped<Shown>) {

@@ -38,8 +38,9 @@ impl GateWriter {
         header: HeaderRef,
         store: Arc<dyn StateStore>,
         wake: Box<dyn Fn() + Send + Sync>,
+        has_transactions: bool,
     ) -> Self {
-        let (pipeline, mut task) = (Arc::new(Pipeline::new()), JoinSet::new());
+        let (pipeline, mut task) = (Arc::new(Pipeline::new(has_transactions)), JoinSet::new());
         let current = Current::of(&header);
         if let Some(hold) = header.hold_state() {
             let own = Arc::downgrade(&pipeline);

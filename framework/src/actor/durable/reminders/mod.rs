@@ -26,6 +26,7 @@ use super::tables::sweep;
 use crate::actor::Actor;
 use crate::actor::any_actor::{AnyActor, run_message};
 use crate::actor::context::{AnyContext, Context};
+use crate::actor::durable::pipeline;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Method, Request, stored_name};
@@ -35,6 +36,7 @@ use crate::header::exit::{ExitReason, log_failure};
 use crate::header::{Header, panics};
 use crate::message::form::Form;
 use crate::message::{EncodeError, FrameBuf};
+use crate::mutations::ActorMutation;
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::{Change, Reminder, SavedMessage, StoredState, StoredTypes, Sweep, pauses};
 
@@ -239,6 +241,8 @@ async fn serve(actor: &mut dyn AnyActor) {
         let mut handler = pin!(handle(actor, &reminder.message));
         poll_fn(|task| panics::poll_caught(handler.as_mut(), task)).await
     };
+    // The outcome may need a load, after which no earlier write may appear (G15).
+    actor.cx().await_writes().await;
     finish(&mut actor.cx(), &reminder, &was_read, began.elapsed()).await;
     if let Err(panic) = was_read {
         panics::pass_on(panic);
@@ -265,7 +269,18 @@ async fn handle(actor: &mut dyn AnyActor, message: &SavedMessage) -> bool {
         return false;
     }
     let span = message.span(actor.cx().header().type_name());
-    run_message(actor).instrument(span).await;
+    let mut cx = actor.cx();
+    let durable = cx.durable().filter(|it| it.staged().is_some());
+    match durable.and_then(|it| it.pipeline().cloned()) {
+        Some(pipeline) => {
+            let turn = PooledFuture::new(async {
+                run_message(actor).await;
+                drop(actor.cx().write_turn().await);
+            });
+            pipeline::run(pipeline, turn).instrument(span).await;
+        }
+        None => run_message(actor).instrument(span).await,
+    }
     true
 }
 
@@ -281,7 +296,11 @@ async fn finish(
         durable.record().needs_load(),
         durable.turn().error_for_log(),
     );
-    if !durable.record().has_reminder(reminder.number) {
+    // An autosaved turn has removed its reminder in memory, even if its write has then failed.
+    let may_be_left = durable.staged().is_some()
+        && durable.turn().facts.is_spoilt()
+        && !ActorMutation::EndsFailedReminder.is_planted();
+    if !durable.record().has_reminder(reminder.number) && !may_be_left {
         durable.turn_mut().facts.delivery = DeliveryKind::Call;
     }
     let (verdict, is_stuck) = (cx.verdict(was_read.is_err())?, *was_read == Ok(false));

@@ -8,6 +8,7 @@
 //! Their keys and bytes are in `storage/tables/`.
 
 mod clearing;
+mod entries;
 mod reading;
 mod writing;
 

@@ -9,6 +9,7 @@ use std::ops::{Bound, RangeBounds};
 use bytes::Bytes;
 
 use super::Table;
+use super::entries::TableEntries;
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::durable::saving::no_store;
@@ -18,8 +19,8 @@ use crate::message::{Body, Storable};
 use crate::runtime::private_text::PrivateText;
 use crate::storage::sealed::Encode;
 use crate::storage::{
-    ActorEntries, ClockReading, PAGE_ROWS_MAX, RowRange, SaveError, SpaceId, StateStore,
-    StoredState, TableKey, expiry_of, value_head,
+    ClockReading, PAGE_ROWS_MAX, RowRange, SaveError, StateStore, StoredState, TableKey, expiry_of,
+    value_head,
 };
 
 /// The rows in the first page of a cursor without a limit. Each further page has twice as many.
@@ -57,10 +58,9 @@ pub struct TableCursor<'c, K, V> {
 /// One table of one actor.
 struct TableReader<'c, K, V> {
     table: Table<K, V>,
-    entries: &'c ActorEntries,
+    entries: TableEntries<'c>,
     store: &'c dyn StateStore,
     turn: &'c TurnRecord,
-    space: SpaceId,
     system: &'c System,
     actor: &'static str,
     /// The first bytes of a value that needs no conversion.
@@ -91,7 +91,7 @@ impl<A: Actor> Context<A> {
             let Some(reader) = reader? else {
                 return Ok(None);
             };
-            let value = reader.entries.get((reader.space, key.clone())).await;
+            let value = reader.entries.get(&key).await;
             match value.map_err(|it| reader.failed(it))? {
                 Some(value) if has_expired(reader.store, &value).await => Ok(None),
                 Some(value) => reader.value(&key, &value).await.map(Some),
@@ -131,13 +131,11 @@ impl<A: Actor> Context<A> {
         table.note_use(self.system(), A::NAME);
         let durable = self.durable_ref().filter(|it| !it.record().needs_load());
         let durable = durable.ok_or_else(|| unavailable(no_store()))?;
-        let tables = durable.record().tables();
-        Ok(tables.map(|(entries, space)| TableReader {
+        Ok(TableEntries::of(durable).map(|entries| TableReader {
             table,
             entries,
             store: &**durable.record().store(),
             turn: durable.turn(),
-            space,
             system: self.system(),
             actor: A::NAME,
             own_head: value_head(V::STORED_SCHEMA.own()),
@@ -188,7 +186,7 @@ impl<K: TableKey, V: Storable> TableCursor<'_, K, V> {
         {
             let (page, rest) = reader
                 .entries
-                .page(reader.space, range)
+                .page(range)
                 .await
                 .map_err(|it| reader.failed(it))?;
             self.page = without_expired(reader.store, page).await.into();
@@ -246,7 +244,10 @@ impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
         let (table, fits) = ((self.table.name, TypeId::of::<K>()), |it: &[u8]| {
             decode_key::<K>(it).is_some()
         });
-        let misfit = Box::pin(self.entries.misfit(self.space, table, fits)).await;
+        let Some((saved, space)) = self.entries.saved else {
+            return Ok(());
+        };
+        let misfit = Box::pin(saved.misfit(space, table, fits)).await;
         let misfit = misfit.map_err(|it| self.failed(it))?;
         misfit.map_or(Ok(()), |key| self.key(&key).map(drop))
     }
@@ -256,10 +257,12 @@ impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
             self.system
                 .read_saved(|| V::decode_stored(&Body::new(value.slice_ref(archive))))
         } else {
+            let other_type = || self.unreadable(key, "it was staged with another type");
+            let (saved, space) = self.entries.saved.ok_or_else(other_type)?;
             let stored = self
                 .table
                 .stored()
-                .with_schema(self.entries, self.space, value)
+                .with_schema(saved, space, value)
                 .await
                 .map_err(|it| self.failed(it))?;
             let data = stored.as_ref().and_then(StoredState::data);

@@ -1,0 +1,148 @@
+//! Actors with an `#[autosaved]` field: each turn is a transaction.
+//!
+//! ```text
+//! staged   the changes that wait for the end of the turn                            (pure)
+//! settle   compares the field after a method, or undoes the turn
+//! turns    runs methods, hooks and the start as such turns
+//! ```
+//! A turn runs in the actor's [gate](super::pipeline), which holds its replies and casts. After the
+//! user's code, the turn is *settled* without a wait. All that is staged then goes into one write.
+//!
+//! The rules G11 to G16 are in `docs/internals/pipelined-saves.md`.
+
+mod settle;
+mod staged;
+mod turns;
+
+use std::mem::take;
+
+pub(crate) use self::settle::settle;
+pub(crate) use self::staged::Staged;
+pub(crate) use self::turns::{Hook, hook, method, stopped};
+use super::{Durable, HasSavedField, Saving};
+use crate::actor::Actor;
+use crate::actor::context::{AnyContext, Context};
+use crate::actor::start::spec::{ChildSpec, StartFuture};
+use crate::message::Storable;
+use crate::mutations::ActorMutation;
+use crate::storage::{Change, SaveError, StoredState};
+
+/// An actor whose struct has an `#[autosaved]` field.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` has no `#[autosaved]` field",
+    note = "write `#[autosaved]` at the field of the struct, or save by hand with `.await`"
+)]
+pub trait Autosaved: Actor {}
+
+/// The part of an incarnation that saves its field by itself.
+#[derive(Default)]
+pub(crate) struct Autosave {
+    pub(crate) staged: Staged,
+    /// Whether the running method has returned an `Err`, or has sent one to its port.
+    pub(crate) has_error: bool,
+    init_takes_state: bool,
+    /// Whether the `#[init]` has changed the field, and no write has had the field since.
+    pub(super) has_unsaved_start: bool,
+}
+
+impl<A: Autosaved> Saving<'_, A> {
+    /// Adds these changes to the write at the end of the turn, without waiting.
+    ///
+    /// If a change cannot be saved, as one that is too large, the whole turn is undone, and its
+    /// caller gets [`CallError::NotSaved`](crate::CallError::NotSaved). The turn saves the actor's
+    /// own field, so a state that was given to `save` is not used.
+    pub fn stage(self) {
+        self.stage_now();
+    }
+}
+
+impl<A: Autosaved> ChildSpec<A> {
+    /// Makes the spec of an actor whose `#[init]` takes the value of its `#[autosaved]` field.
+    #[doc(hidden)]
+    pub fn with_autosaved_field<S, F>(start: F) -> Self
+    where
+        S: Storable,
+        A: HasSavedField<S>,
+        F: for<'c> Fn(&'c mut Context<A>, S) -> StartFuture<'c, A> + Send + Sync + 'static,
+    {
+        Self::with_saved_field(start)
+    }
+}
+
+impl Autosave {
+    /// Stages the changes of a `Saving`, or notes why it has none.
+    pub(super) fn stage(
+        &mut self,
+        changes: Result<Vec<Change>, SaveError>,
+    ) -> Result<(), SaveError> {
+        let changes = changes.map_err(|error| self.staged.refuse(error))?;
+        self.staged.add(changes)
+    }
+}
+
+impl Durable {
+    /// Takes the staged changes for a checkpoint with this state, and their size.
+    pub(super) fn take_checkpoint(&mut self, state: StoredState) -> (Vec<Change>, Option<usize>) {
+        let mut staged = self
+            .autosave()
+            .map(|it| take(&mut it.staged))
+            .unwrap_or_default();
+        staged.changes.push(Change::State(state));
+        if !ActorMutation::CheckpointKeepsReminder.is_planted() {
+            staged.changes.extend(self.end_of_reminder());
+        }
+        // The reply is not known yet, and needs the write at the end of the turn.
+        self.receipts().save_reply();
+        (staged.changes, staged.entry_bytes)
+    }
+
+    fn end_of_reminder(&mut self) -> Option<Change> {
+        let serving = self.reminders().serving()?;
+        self.record().has_reminder(serving).then_some(Change::Done)
+    }
+
+    /// Takes the changes of a turn that is settled.
+    fn take_turn(&mut self) -> Option<Staged> {
+        let autosave = self.autosave()?;
+        let (mut staged, has_unsaved_start) =
+            (take(&mut autosave.staged), autosave.has_unsaved_start);
+        // The other changes may rest on the work of the `#[init]`.
+        if has_unsaved_start
+            && Change::last_state(&staged.changes).is_none()
+            && (self.receipts().is_open() || !self.record().has_all(&staged.changes))
+        {
+            (staged.changes).extend(self.state_of_restart().cloned().map(Change::State));
+        }
+        Some(staged)
+    }
+}
+
+impl AnyContext<'_> {
+    pub(crate) fn autosave(&mut self) -> Option<&mut Autosave> {
+        self.durable()?.autosave()
+    }
+
+    /// Makes the last write of a turn: its receipt, and all that an autosaved actor has staged.
+    pub(crate) async fn write_turn(&mut self) -> Result<(), SaveError> {
+        let staged = (self.durable().and_then(Durable::take_turn)).unwrap_or_default();
+        self.write_sized(staged.changes, staged.entry_bytes).await?;
+        // The other fields may be derived from the state that is deleted.
+        if staged.forgets && self.autosave().is_some_and(|it| it.init_takes_state) {
+            self.reinitialise();
+        }
+        Ok(())
+    }
+
+    /// Waits until the writes of an autosaved actor have ended, and notes their failure.
+    pub(crate) async fn await_writes(&mut self) {
+        let durable = self.durable().filter(|it| it.staged().is_some());
+        let Some(pipeline) = durable.and_then(|it| it.pipeline().cloned()) else {
+            return;
+        };
+        pipeline.emptied().await;
+        if let (Err(error), Some(turn)) = (pipeline.check(), self.turn()) {
+            turn.note_failed_save(error);
+            self.reinitialise();
+        }
+    }
+}

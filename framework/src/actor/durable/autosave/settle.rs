@@ -1,0 +1,181 @@
+//! Settles a turn after the user's code: stages the changed field (G11), or undoes the turn (G12).
+//!
+//! The field is compared with its own earlier encoding, and never with the bytes of the store. A
+//! loaded `HashMap` has another order than those, and `from` changes the type.
+
+use std::mem::take;
+
+use crate::actor::Actor;
+use crate::actor::context::{AnyContext, Context};
+use crate::actor::durable::field::FieldOrigin;
+use crate::actor::durable::{Durable, pipeline};
+use crate::actor::request::CallError;
+use crate::actor::system::System;
+use crate::actor::turn::LastSave;
+use crate::header::exit::{ExitReason, log_failure};
+use crate::mutations::ActorMutation;
+use crate::storage::{Change, SaveError, StoredState};
+
+/// The `#[autosaved]` field of an actor, without its type.
+pub(super) trait AnyField {
+    /// Returns `None` if the value cannot be encoded.
+    fn encode(&self) -> Option<StoredState>;
+
+    fn encode_default(&self) -> Option<StoredState>;
+
+    /// Gives the field the value of a state, or else its default.
+    fn load(&mut self, system: &System, state: Option<StoredState>) -> Result<(), ExitReason>;
+}
+
+pub(super) struct FieldOf<'a, A>(pub(super) &'a mut A);
+
+impl<A: Actor> AnyField for FieldOf<'_, A> {
+    fn encode(&self) -> Option<StoredState> {
+        (A::SAVED_FIELD?.encode)(Some(self.0))
+    }
+
+    fn encode_default(&self) -> Option<StoredState> {
+        (A::SAVED_FIELD?.encode)(None)
+    }
+
+    fn load(&mut self, system: &System, state: Option<StoredState>) -> Result<(), ExitReason> {
+        A::SAVED_FIELD.map_or(Ok(()), |it| (it.load)(self.0, system, state))
+    }
+}
+
+/// Settles the turn of an autosaved actor. `is_mut` says that the field may have changed.
+pub(crate) fn settle<A: Actor>(actor: &mut A, cx: &mut Context<A>, is_mut: bool) {
+    if let Err(reason) = cx.any().settle(&mut FieldOf(actor), is_mut) {
+        cx.any().end_saves();
+        cx.stop_with(reason);
+    }
+}
+
+impl AnyContext<'_> {
+    /// An error says that the field did not get the value that it must have.
+    fn settle(&mut self, field: &mut dyn AnyField, is_mut: bool) -> Result<(), ExitReason> {
+        let (system, failure) = (self.system(), self.exit().filter(|it| !it.is_expected()));
+        let is_in_doubt = self.must_reinitialise();
+        let Some(autosave) = self.autosave() else {
+            return Ok(());
+        };
+        let has_error = take(&mut autosave.has_error);
+        if is_in_doubt {
+            drop(take(&mut autosave.staged));
+            return Ok(());
+        }
+        let forgets = autosave.staged.forgets;
+        let refusal = autosave.staged.refusal.clone();
+        let error = match (failure, refusal) {
+            (Some(reason), _) => CallError::Exited(reason.clone()),
+            _ if has_error => {
+                let why = "the method that gave this answer has then returned an error";
+                CallError::NotSaved(SaveError::Failed(why.to_owned()))
+            }
+            (None, Some(refusal)) => self.refuse_turn(refusal),
+            (None, None) => match self.stage_end(field, is_mut && !forgets) {
+                Ok(()) if forgets => return field.load(system, None),
+                Ok(()) => return Ok(()),
+                Err(refusal) => self.refuse_turn(refusal),
+            },
+        };
+        self.undo(field, is_mut, error)
+    }
+
+    /// Stages the field if it has changed, and the end of the reminder that is served.
+    fn stage_end(&mut self, field: &dyn AnyField, may_differ: bool) -> Result<(), SaveError> {
+        let Some(durable) = self.durable() else {
+            return Ok(());
+        };
+        let mut state = None;
+        if may_differ {
+            let now = field.encode().ok_or_else(unencodable)?;
+            state = (!durable.is_unchanged(field, &now)).then_some(Change::State(now));
+        }
+        if state.is_some() || durable.staged().is_some_and(|it| !it.is_empty()) {
+            (durable.turn_mut().facts.save).get_or_insert(LastSave::InFlight);
+        }
+        let done = durable.end_of_reminder();
+        if let Some(autosave) = durable.autosave() {
+            autosave
+                .staged
+                .changes
+                .extend(state.into_iter().chain(done));
+        }
+        Ok(())
+    }
+
+    /// Notes that a turn is undone although its method has returned a value.
+    fn refuse_turn(&mut self, error: SaveError) -> CallError {
+        let method = self.header().handling();
+        log_failure!(self.header(), WARN, "a turn is undone, because a part of it cannot be saved", method, %error);
+        self.note_refused_turn(error.clone());
+        CallError::NotSaved(error)
+    }
+
+    /// Takes back all since the last checkpoint. The callers of held replies get `error`.
+    fn undo(
+        &mut self,
+        field: &mut dyn AnyField,
+        is_mut: bool,
+        error: CallError,
+    ) -> Result<(), ExitReason> {
+        let has_called = pipeline::running().is_some_and(|it| it.undo(error));
+        let system = self.system();
+        let Some(durable) = self.durable() else {
+            return Ok(());
+        };
+        if let Some(autosave) = durable.autosave()
+            && !ActorMutation::UndoKeepsStaged.is_planted()
+        {
+            drop(take(&mut autosave.staged));
+        }
+        let is_unchanged = || {
+            field
+                .encode()
+                .is_some_and(|it| durable.is_unchanged(field, &it))
+        };
+        if !is_mut || is_unchanged() || ActorMutation::UndoKeepsField.is_planted() {
+            return Ok(());
+        }
+        field.load(system, durable.state_of_restart().cloned())?;
+        durable.remember(field);
+        if has_called {
+            self.warn_of_revealed_change();
+        }
+        Ok(())
+    }
+
+    fn warn_of_revealed_change(&self) {
+        let text = "a method has changed its `#[autosaved]` field and made a call, and is now \
+                    undone, but the call is not; use a durable message, or save first with \
+                    `cx.save(..).await`";
+        let (actor, method) = (self.header().type_name(), self.header().handling());
+        if self.is_first_warning(text, method) {
+            tracing::warn!(target: "quorate::exit", actor, method, "{text}");
+        }
+    }
+}
+
+impl Durable {
+    /// Makes the present value of the field the one with which the next turn is compared.
+    pub(super) fn remember(&mut self, field: &dyn AnyField) {
+        if let Some(now) = field
+            .encode()
+            .filter(|it| Some(it) != self.state_of_restart())
+        {
+            *self.field_origin() = FieldOrigin::Init(now);
+        }
+    }
+
+    fn is_unchanged(&self, field: &dyn AnyField, now: &StoredState) -> bool {
+        match self.state_of_restart() {
+            Some(before) => before == now,
+            None => field.encode_default().as_ref() == Some(now),
+        }
+    }
+}
+
+pub(super) fn unencodable() -> SaveError {
+    SaveError::Failed("the `#[autosaved]` field cannot be encoded".to_owned())
+}

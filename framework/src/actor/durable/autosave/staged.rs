@@ -1,0 +1,107 @@
+//! [`Staged`]: the changes of a turn that wait for its write. Pure code.
+//!
+//! They stay a list until then, because only a load could take an applied change back.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use crate::actor::durable::saving::ENTRY_BYTES_MAX;
+use crate::storage::{Change, EntryChange, RowRange, SaveError};
+
+/// The changes of one turn since its beginning or its last checkpoint.
+#[derive(Default)]
+pub(crate) struct Staged {
+    pub(super) changes: Vec<Change>,
+    /// The size of the entries and messages; `None` without any.
+    pub(super) entry_bytes: Option<usize>,
+    pub(super) forgets: bool,
+    /// The reason why a change is missing, so that none of the others may be written.
+    pub(super) refusal: Option<SaveError>,
+    /// The values of the entries that the changes put or remove, for reads.
+    entries: BTreeMap<Bytes, Option<Bytes>>,
+}
+
+impl Staged {
+    /// Adds the changes of one `Saving`, except for its state.
+    pub(super) fn add(&mut self, changes: Vec<Change>) -> Result<(), SaveError> {
+        for change in changes {
+            match &change {
+                Change::State(_) => continue,
+                Change::Forget => self.forget(),
+                Change::Entry(entry) => self.add_entry(entry),
+                _ => {}
+            }
+            self.changes.push(change);
+        }
+        if self.entry_bytes > Some(ENTRY_BYTES_MAX) {
+            self.refuse(SaveError::TooLarge(ENTRY_BYTES_MAX as u64));
+        }
+        self.refusal.clone().map_or(Ok(()), Err)
+    }
+
+    /// Notes that the turn must be undone. Returns the first reason for that.
+    pub(crate) fn refuse(&mut self, error: SaveError) -> SaveError {
+        self.changes.clear();
+        self.entries.clear();
+        self.refusal.get_or_insert(error).clone()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.changes.is_empty() && self.refusal.is_none()
+    }
+
+    /// Returns whether the turn has deleted all entries that were saved before it.
+    pub(crate) fn forgets(&self) -> bool {
+        self.forgets
+    }
+
+    /// Returns the staged change of an entry: its value, or `None` for its removal.
+    pub(crate) fn entry(&self, key: &Bytes) -> Option<&Option<Bytes>> {
+        self.entries.get(key)
+    }
+
+    /// Applies the staged entries to a saved page of `range`, which is followed by `rest`.
+    pub(crate) fn overlay(
+        &self,
+        page: Vec<(Bytes, Bytes)>,
+        range: &RowRange,
+        rest: Option<&RowRange>,
+    ) -> Vec<(Bytes, Bytes)> {
+        let covered = match rest {
+            None => &range.from..&range.to,
+            Some(rest) if range.is_reversed => &rest.to..&range.to,
+            Some(rest) => &range.from..&rest.from,
+        };
+        let mut merged = BTreeMap::from_iter(page);
+        for (key, value) in self.entries.range::<Bytes, _>(covered) {
+            match value {
+                Some(value) => merged.insert(key.clone(), value.clone()),
+                None => merged.remove(key),
+            };
+        }
+        let mut page = Vec::from_iter(merged);
+        if range.is_reversed {
+            page.reverse();
+        }
+        page
+    }
+
+    fn add_entry(&mut self, change: &EntryChange) {
+        *self.entry_bytes.get_or_insert(0) += change.size();
+        let (key, value) = match change {
+            EntryChange::Put(entry) => (&entry.key, Some(entry.value.clone())),
+            EntryChange::Remove(key) => (key, None),
+            _ => return,
+        };
+        self.entries.insert(key.clone(), value);
+    }
+
+    fn forget(&mut self) {
+        use EntryChange::{Put, Remove};
+
+        self.forgets = true;
+        self.entries.clear();
+        (self.changes).retain(|it| !matches!(it, Change::Entry(Put(_) | Remove(_))));
+    }
+}

@@ -1,0 +1,149 @@
+//! Runs the methods, the hooks and the start of an autosaved actor, each with its one write.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+
+use super::settle::{AnyField, FieldOf, settle, unencodable};
+use crate::actor::Actor;
+use crate::actor::context::{AnyContext, Context};
+use crate::actor::durable::field::{FieldOrigin, reset_field};
+use crate::actor::durable::pipeline;
+use crate::actor::handler::run_method;
+use crate::actor::start::spec::Start;
+use crate::actor::start::start_fn::{StartFn, start_writer};
+use crate::actor::start::watch;
+use crate::header::exit::ExitReason;
+use crate::header::link::Info;
+use crate::header::monitor::Down;
+use crate::header::panics;
+use crate::runtime::memory::pooled_future::PooledFuture;
+use crate::storage::{SaveError, StoredState};
+
+/// A hook with its argument.
+pub(crate) enum Hook {
+    Continued,
+    Tick(usize),
+    Down(Down),
+    Info(Info),
+    Stopped(ExitReason),
+}
+
+/// Returns the turn of a plain call or cast, for the gate to run. Generated code settles it.
+pub(crate) fn method<'a, A: Actor>(
+    actor: &'a mut A,
+    envelope: A::Envelope,
+    cx: &'a mut Context<A>,
+) -> PooledFuture<'a, ()> {
+    PooledFuture::new(async move {
+        run_method(actor, envelope, cx).await;
+        // The gate tells the callers of a failure.
+        drop(cx.any().write_turn().await);
+    })
+}
+
+/// Returns the turn of a hook, which begins when the gate is empty.
+pub(crate) fn hook<'a, A: Actor>(
+    actor: &'a mut A,
+    cx: &'a mut Context<A>,
+    hook: Hook,
+) -> PooledFuture<'a, ()> {
+    pipeline::hook(cx, |cx| {
+        let pipeline = cx.pipeline().cloned();
+        let turn = PooledFuture::new(async move {
+            match hook {
+                Hook::Continued => watch::hook(cx, |cx| actor.continued(cx)).await,
+                Hook::Tick(index) => watch::hook(cx, |cx| actor.tick(index, cx)).await,
+                Hook::Down(down) => actor.down(down, cx).await,
+                Hook::Info(info) => actor.info(info, cx).await,
+                Hook::Stopped(reason) => actor.stopped(&reason, cx).await,
+            }
+            settle(actor, cx, true);
+            drop(cx.any().write_turn().await);
+        });
+        match pipeline {
+            Some(pipeline) => PooledFuture::new(pipeline::run(pipeline, turn)),
+            None => turn,
+        }
+    })
+}
+
+/// Returns the turn of `#[stopped]`, which saves only after an orderly end (G16).
+pub(crate) fn stopped<'a, A: Actor>(
+    actor: &'a mut A,
+    cx: &'a mut Context<A>,
+    reason: &'a ExitReason,
+) -> PooledFuture<'a, ()> {
+    let sound =
+        (cx.durable_ref()).filter(|it| reason.is_expected() && !it.turn().facts.is_spoilt());
+    if let Some(store) = sound.map(|it| Arc::clone(it.record().store())) {
+        start_writer(cx, &store);
+    } else {
+        reset_field(actor, cx);
+        cx.any().end_saves();
+    }
+    PooledFuture::new(async move {
+        let mut turn = hook(actor, cx, Hook::Stopped(reason.clone()));
+        let ended = poll_fn(|task| panics::poll_caught(turn.as_mut(), task)).await;
+        drop(turn);
+        cx.any().await_writes().await;
+        ended.unwrap_or_else(|panic| panics::pass_on(panic));
+    })
+}
+
+impl<A: Actor> StartFn<A> {
+    /// Returns the start that afterwards writes what the `#[init]` has staged.
+    pub(crate) fn autosaving(self) -> Self {
+        let Self::Saved(start, _) = self else {
+            return self;
+        };
+        Self::saved(move |cx, saved| {
+            let start = Arc::clone(&start);
+            Box::pin(async move {
+                let mut started = start(cx, saved).await?;
+                if let Start::Ready(actor) = &mut started {
+                    cx.any().settle_start(&FieldOf(actor)).map_err(not_saved)?;
+                    cx.any().write_turn().await.map_err(not_saved)?;
+                }
+                Ok(started)
+            })
+        })
+    }
+}
+
+impl AnyContext<'_> {
+    /// Notes that the `#[init]` is given the field's value, which has this encoding.
+    pub(in crate::actor::durable) fn give_state_to_init(&mut self, given: Option<StoredState>) {
+        if let (Some(durable), Some(given)) = (self.durable(), given)
+            && let Some(autosave) = durable.autosave()
+        {
+            autosave.init_takes_state = true;
+            *durable.field_origin() = FieldOrigin::Init(given);
+        }
+    }
+
+    /// Makes the result of the `#[init]` the value to which an undo returns.
+    fn settle_start(&mut self, field: &dyn AnyField) -> Result<(), SaveError> {
+        let Some(durable) = self.durable() else {
+            return Ok(());
+        };
+        let now = field.encode().ok_or_else(unencodable)?;
+        let is_changed = durable.state_of_restart() != Some(&now);
+        durable.remember(field);
+        let Some(autosave) = durable.autosave() else {
+            return Ok(());
+        };
+        autosave.has_unsaved_start = is_changed && autosave.init_takes_state;
+        if autosave.staged.forgets {
+            let why = "an `#[init]` cannot `forget`; do that in a method";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
+        autosave.staged.refusal.clone().map_or(Ok(()), Err)
+    }
+}
+
+#[allow(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn not_saved(error: SaveError) -> ExitReason {
+    ExitReason::error(format_args!(
+        "its `#[init]` could not save its state: {error}"
+    ))
+}
