@@ -1,6 +1,7 @@
 //! Saved state, and the features that build on it.
 //!
 //! - `state`, `field`, `refs`, `pipelined`: saves and loads.
+//! - `autosaved`: a field that saves itself.
 //! - `warnings`: the log about methods that may lose or double their work.
 //! - `once`, `once_retries`: calls with an idempotency key.
 //! - `effects`, `effect_feeds`, `effect_limits`: work outside of the program, also in batches.
@@ -9,6 +10,7 @@
 //!
 //! The suite that all stores pass is `stores`, among the tests of the regions.
 
+mod autosaved;
 mod effect_feeds;
 mod effect_limits;
 mod effects;

@@ -1,0 +1,136 @@
+//! The `#[init]` of an autosaved actor, and the change from one form to the other.
+
+use quorate::prelude::*;
+use quorate::{StateStore, Table};
+use tests::scripted_store::ScriptedStore;
+
+static VISITS: Table<u64, u64> = Table::new("visits");
+
+/// Gives itself an id at its first start.
+#[actor]
+struct Room {
+    #[autosaved]
+    id: Option<u64>,
+    /// Derived from the id at the start.
+    title: String,
+}
+
+#[actor]
+impl Room {
+    #[init]
+    fn open(
+        fresh: u64,
+        cleans: bool,
+        #[autosaved] id: Option<u64>,
+        cx: &mut Context<Self>,
+    ) -> Self {
+        if cleans {
+            cx.remind_every("clean", Duration::from_hours(1), |me| me.title())
+                .stage();
+        }
+        let title = format!("{id:?}");
+        Self {
+            id: id.or(Some(fresh)),
+            title,
+        }
+    }
+
+    pub fn title(&self) -> (Option<u64>, String) {
+        (self.id, self.title.clone())
+    }
+
+    pub fn visit(&self, cx: &mut Context<Self>) {
+        cx.put(VISITS, &1, &1).stage();
+    }
+
+    pub fn refuse(&mut self) -> Result<(), String> {
+        self.id = None;
+        Err("on purpose".to_owned())
+    }
+
+    pub fn close(&mut self, cx: &mut Context<Self>) {
+        cx.forget().stage();
+    }
+}
+
+async fn open(store: &ScriptedStore, fresh: u64, cleans: bool) -> (System, ActorRef<Room>) {
+    let system = System::new("rooms");
+    let room = system.spawn(Room::spec(fresh, cleans).store(store.clone()));
+    let room = room.await.unwrap();
+    (system, room)
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_result_of_init_is_saved_with_the_first_other_change_and_not_before() {
+    let store = ScriptedStore::default();
+    let (system, room) = open(&store, 1, false).await;
+    room.refuse().await.unwrap().unwrap_err();
+    assert_eq!((room.title().await.unwrap().0, store.saves()), (Some(1), 0));
+    room.visit().await.unwrap();
+    system.shutdown().await.unwrap();
+    let (_system, room) = open(&store, 2, false).await;
+    assert_eq!(room.title().await.unwrap().0, Some(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_init_writes_with_the_field_only_if_it_stages_something_new() {
+    let store = ScriptedStore::default();
+    for fresh in [1, 2] {
+        let (system, room) = open(&store, fresh, true).await;
+        assert_eq!((room.title().await.unwrap().0, store.saves()), (Some(1), 1));
+        system.shutdown().await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_init_that_takes_the_state_runs_again_after_forget() {
+    let store = ScriptedStore::default();
+    let (system, room) = open(&store, 1, false).await;
+    room.visit().await.unwrap();
+    system.shutdown().await.unwrap();
+    let (_system, room) = open(&store, 2, false).await;
+    room.close().await.unwrap();
+    assert_eq!(room.title().await, Ok((Some(2), "None".to_owned())));
+    assert_eq!(store.memory.load().await, Ok(None));
+}
+
+#[actor]
+struct ByItself(#[autosaved] u64);
+
+#[actor]
+impl ByItself {
+    pub fn draw(&mut self) -> u64 {
+        self.0 += 1;
+        self.0
+    }
+}
+
+#[actor]
+struct ByHand(#[saved] u64);
+
+#[actor]
+impl ByHand {
+    pub async fn draw(&mut self, cx: &mut Context<Self>) -> u64 {
+        self.0 += 1;
+        cx.save(&self.0).await.unwrap();
+        self.0
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn both_forms_store_the_same_bytes() {
+    let (system, [one, other]) = (System::new("forms"), <[ScriptedStore; 2]>::default());
+    let by_itself = system
+        .spawn(ByItself::spec().store(one.clone()))
+        .await
+        .unwrap();
+    let by_hand = system
+        .spawn(ByHand::spec().store(other.clone()))
+        .await
+        .unwrap();
+    assert_eq!(
+        (by_itself.draw().await, by_hand.draw().await),
+        (Ok(1), Ok(1))
+    );
+    assert_eq!(one.memory.load().await, other.memory.load().await);
+}
