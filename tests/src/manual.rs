@@ -63,6 +63,9 @@ mod reminders {}
 #[doc = include_str!("../../docs/how-to/sockets.md")]
 mod sockets {}
 
+#[doc = include_str!("../../docs/how-to/autosaved.md")]
+mod autosaved {}
+
 #[doc = include_str!("../../docs/how-to/streams.md")]
 mod streams {}
 
