@@ -7,6 +7,7 @@ use quorate::remote::RefName;
 use quorate::testing::Simulation;
 use tokio::time::sleep;
 
+use super::autosaved::AutosavedPlayer;
 use super::model::{Answer, Next, Script, Way};
 use super::player::{Book, Played, Player, PlayerWithoutField, Plays, RUNS, watch_panics};
 use super::seconds;
@@ -27,6 +28,13 @@ fn each_end_of_a_method_follows_the_table_without_a_saved_field() {
     Simulation::new()
         .replays(0)
         .run(play_all::<PlayerWithoutField>);
+}
+
+#[test]
+fn each_end_of_a_method_follows_the_rules_of_an_autosaved_field() {
+    Simulation::new()
+        .replays(0)
+        .run(play_all::<AutosavedPlayer>);
 }
 
 async fn play_all<P: Plays>() -> Outcome {
@@ -78,10 +86,11 @@ async fn play<P: Plays>(system: &System, script: Script) -> Option<String> {
 
     let runs = RUNS.with_borrow(|it| it.get(&script.id).map(|(runs, it)| (*runs, it.fails_read)));
     let seen = (runs, book.get(&script.id).copied().unwrap_or(0), next);
-    let runs = Some((1 + u32::from(script.runs_again()), script.fails_read));
-    let wanted = (runs, script.count(P::HAS_FIELD), script.next(P::HAS_FIELD));
+    let promise = P::promise(script);
+    let runs = Some((1 + u32::from(promise.runs_again), script.fails_read));
+    let wanted = (runs, promise.count, promise.next);
     let is_call = matches!(script.way, Way::Call | Way::Once);
-    (seen != wanted || (is_call && !fits(&answer, script.answer(P::HAS_FIELD))))
+    (seen != wanted || (is_call && !fits(&answer, promise.answer)))
         .then(|| format!("{script:?}: {answer:?}, and {seen:?} for {wanted:?}"))
 }
 

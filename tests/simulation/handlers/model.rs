@@ -54,6 +54,18 @@ pub(super) enum Answer {
     Missing,
 }
 
+/// The promises of the manual for one script.
+pub(super) struct Promise {
+    /// Whether the first run is saved.
+    pub(super) is_saved: bool,
+    pub(super) runs_again: bool,
+    /// How often the id is counted in the end, unless another fault comes.
+    pub(super) count: u32,
+    pub(super) next: Next,
+    /// The first answer to a call.
+    pub(super) answer: Answer,
+}
+
 impl Script {
     /// The number of different scripts.
     pub(super) const COUNT: u32 =
@@ -75,13 +87,24 @@ impl Script {
         }
     }
 
-    pub(super) fn is_saved(self) -> bool {
+    /// Returns the promises for an actor that saves by hand.
+    pub(super) fn promise(self, has_field: bool) -> Promise {
+        Promise {
+            is_saved: self.is_saved(),
+            runs_again: self.runs_again(),
+            count: self.count(has_field),
+            next: self.next(has_field),
+            answer: self.answer(has_field),
+        }
+    }
+
+    fn is_saved(self) -> bool {
         let waits = (self.is_pipelined && self.way != Way::Reminder)
             || (self.save == Save::WithReply && self.way == Way::Once);
         matches!(self.save, Save::Plain | Save::WithReply) && !(waits && self.is_cut_off())
     }
 
-    pub(super) fn runs_again(self) -> bool {
+    fn runs_again(self) -> bool {
         let by_error = match self.way {
             Way::Call | Way::Cast => return false,
             Way::Once => self.is_error() && self.fails_read,
@@ -92,7 +115,7 @@ impl Script {
         !self.is_saved() && (by_error || by_end || self.loses_save())
     }
 
-    pub(super) fn next(self, has_field: bool) -> Next {
+    fn next(self, has_field: bool) -> Next {
         match self.end {
             End::None if has_field && self.save == Save::Dropped && self.is_error() => Next::GoesOn,
             End::None if self.loses_save() => Next::Reinitialised,
@@ -103,14 +126,12 @@ impl Script {
         }
     }
 
-    /// Returns how often the id is counted in the end, unless another fault comes.
-    pub(super) fn count(self, has_field: bool) -> u32 {
+    fn count(self, has_field: bool) -> u32 {
         let stays = self.next(has_field) == Next::GoesOn && !(has_field && self.is_error());
         u32::from(self.is_saved() || stays) + u32::from(self.runs_again())
     }
 
-    /// Returns what the caller of a call gets first.
-    pub(super) fn answer(self, has_field: bool) -> Answer {
+    fn answer(self, has_field: bool) -> Answer {
         let is_once = self.way == Way::Once;
         let is_not_saved = match self.save {
             Save::None | Save::Plain | Save::WithReply => false,
@@ -137,7 +158,7 @@ impl Script {
         !matches!(self.save, Save::None | Save::Plain | Save::WithReply)
     }
 
-    fn is_error(self) -> bool {
+    pub(super) fn is_error(self) -> bool {
         matches!(self.reply, Reply::Error | Reply::PortError)
     }
 

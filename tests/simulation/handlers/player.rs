@@ -1,4 +1,4 @@
-//! An actor that follows scripts, in both forms of a saved state.
+//! An actor that follows scripts, in both forms of a state that is saved by hand.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -7,11 +7,11 @@ use std::sync::atomic::Ordering::Relaxed;
 use quorate::prelude::*;
 use quorate::{Stateful, Table};
 
-use super::model::{End, Reply, Save, Script, Way};
+use super::model::{End, Promise, Reply, Save, Script, Way};
 use super::store::Connection;
 use crate::observer::{self, violate};
 
-static NOTES: Table<String, Vec<u8>> = Table::new("notes");
+pub(super) static NOTES: Table<String, Vec<u8>> = Table::new("notes");
 /// The id of a script that misbehaves in each run.
 pub(super) const POISON: u32 = u32::MAX;
 
@@ -36,13 +36,13 @@ pub(crate) fn watch_panics() {
     }));
 }
 
-/// Does all steps before the reply. Returns the kind of reply, and whether the method has saved.
-async fn steps<A: Stateful<Book>>(
+/// Counts the script and makes its read. Returns the script of this run.
+pub(super) async fn begin<A: Actor>(
     book: &mut Book,
     store: &Connection,
     mut script: Script,
     cx: &mut Context<A>,
-) -> (Reply, bool) {
+) -> Script {
     *book.entry(script.id).or_default() += 1;
     if script.id != POISON && RUNS.with_borrow(|it| it.contains_key(&script.id)) {
         (script.save, script.reply, script.end) = (Save::WithReply, Reply::Value, End::None);
@@ -52,6 +52,30 @@ async fn steps<A: Stateful<Book>>(
         store.own.fails_reads.store(false, Relaxed);
     }
     RUNS.with_borrow_mut(|it| it.entry(script.id).or_insert((0, script)).0 += 1);
+    script
+}
+
+pub(super) async fn end<A: Actor>(end: End, cx: &mut Context<A>) {
+    match end {
+        End::None => {}
+        End::Stop => cx.stop(),
+        End::Fail => cx.fail("scripted"),
+        End::Panic => panic!("scripted"),
+        End::Kill => {
+            ActorRef::kill(&cx.me());
+            std::future::pending::<()>().await;
+        }
+    }
+}
+
+/// Does all steps before the reply. Returns the kind of reply, and whether the method has saved.
+async fn steps<A: Stateful<Book>>(
+    book: &mut Book,
+    store: &Connection,
+    script: Script,
+    cx: &mut Context<A>,
+) -> (Reply, bool) {
+    let script = begin(book, store, script, cx).await;
     if matches!(script.save, Save::Fails | Save::FailsWithReply) {
         store.own.fails_writes.store(true, Relaxed);
     }
@@ -73,16 +97,7 @@ async fn steps<A: Stateful<Book>>(
         Save::Plain | Save::Fails => cx.save(book).done().await.is_ok(),
         Save::WithReply | Save::FailsWithReply => cx.save_with_reply(book).done().await.is_ok(),
     };
-    match script.end {
-        End::None => {}
-        End::Stop => cx.stop(),
-        End::Fail => cx.fail("scripted"),
-        End::Panic => panic!("scripted"),
-        End::Kill => {
-            ActorRef::kill(&cx.me());
-            std::future::pending::<()>().await;
-        }
-    }
+    end(script.end, cx).await;
     (script.reply, has_saved)
 }
 
@@ -106,16 +121,18 @@ macro_rules! with_method {
 }
 
 /// Gives a closure the lifetime that the compiler does not infer.
-fn maker<M: quorate::Method, F: FnOnce(&ActorRef<M::Actor>) -> quorate::Request<'_, M>>(
+pub(super) fn maker<
+    M: quorate::Method,
+    F: FnOnce(&ActorRef<M::Actor>) -> quorate::Request<'_, M>,
+>(
     make: F,
 ) -> F {
     make
 }
 
-/// The part of both actors that tests use.
+/// The part of all players that tests use.
 pub(super) trait Plays: Stateful<Book> {
-    const HAS_FIELD: bool;
-
+    fn promise(script: Script) -> Promise;
     fn with(store: Connection) -> ChildSpec<Self>;
     /// Sends a script in its way. `from` is the sender of a durable message.
     async fn send(
@@ -222,7 +239,9 @@ macro_rules! player {
         }
 
         impl Plays for $name {
-            const HAS_FIELD: bool = $has_field;
+            fn promise(script: Script) -> Promise {
+                script.promise($has_field)
+            }
 
             fn with(store: Connection) -> ChildSpec<Self> {
                 Self::spec(store)

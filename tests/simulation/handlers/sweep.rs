@@ -4,6 +4,7 @@
 //! least and the most that a script may have counted in the end.
 
 use std::cell::RefCell;
+use std::marker::PhantomData;
 
 use futures_util::future::join_all;
 use quorate::host::ActorMutation;
@@ -11,8 +12,9 @@ use quorate::testing::{Simulation, SimulationError, note, random_below};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 
+use super::autosaved::AutosavedPlayer;
 use super::model::{End, Next, Reply, Save, Script, Way};
-use super::player::{POISON, Player, Plays as _, RUNS, watch_panics};
+use super::player::{Book, POISON, Player, Plays, RUNS, watch_panics};
 use super::store::Connection;
 use super::{problems, seconds};
 use crate::planted::is_found;
@@ -20,9 +22,6 @@ use crate::sweeps::{REGIONS, pause, replace_first_region, set_distances, some_fa
 use crate::{Outcome, observer, one_of};
 
 /// The player 0 is a singleton. The others are all keys, or all children.
-static FIRST: Name<Player> = Name::new("first");
-static KEYS: Name<Player> = Name::new("players");
-static CHILDREN: Name<ClusterSupervisor<Player, ()>> = Name::new("players");
 const PLAYERS: u64 = 8;
 /// A further player, which only sends a message that never arrives. Its state is in the regions.
 const POISONER: u64 = PLAYERS;
@@ -32,11 +31,17 @@ const SCRIPTS_MAX: usize = 400;
 #[test]
 #[ignore = "slow: .ci/run sweeps"]
 fn scripts_count_as_the_table_says() {
-    Simulation::new().seeds(4).run(scripts);
+    Simulation::new().seeds(4).run(scripts::<Player>);
+}
+
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn scripts_count_as_the_rules_of_an_autosaved_field_say() {
+    Simulation::new().seeds(4).run(scripts::<AutosavedPlayer>);
 }
 
 fn finds(fault: ActorMutation, reason: &str) {
-    is_found(fault, scripts, reason);
+    is_found(fault, scripts::<Player>, reason);
 }
 
 #[test]
@@ -69,7 +74,38 @@ fn finds_a_failed_read_that_is_final() {
     );
 }
 
-struct Game {
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_undo_that_keeps_the_field() {
+    is_found(
+        ActorMutation::UndoKeepsField,
+        scripts::<AutosavedPlayer>,
+        "times",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_checkpoint_that_leaves_its_reminder() {
+    is_found(
+        ActorMutation::CheckpointKeepsReminder,
+        scripts::<AutosavedPlayer>,
+        "times",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_reminder_that_ends_without_its_write() {
+    is_found(
+        ActorMutation::EndsFailedReminder,
+        scripts::<AutosavedPlayer>,
+        "is lost",
+    );
+}
+
+struct Game<P> {
+    players: PhantomData<P>,
     cluster: TestCluster,
     has_children: bool,
     has_database: bool,
@@ -87,9 +123,9 @@ struct Sent {
     is_confirmed: bool,
 }
 
-async fn scripts() -> Outcome {
+async fn scripts<P: Plays>() -> Outcome {
     let sizes = one_of(&[&[1][..], &[3], &[1, 1, 1], &[1, 1, 1]]);
-    let mut game = Game::start(sizes).await?;
+    let mut game = Game::<P>::start(sizes).await?;
     let changes_regions = sizes.len() == 1 && random_below(2) == 0;
     if changes_regions {
         game.cluster.prepare_regions(&[("south", 1), ("west", 1)])?;
@@ -128,7 +164,11 @@ async fn scripts() -> Outcome {
     Ok(open?)
 }
 
-impl Game {
+impl<P: Plays> Game<P> {
+    const FIRST: Name<P> = Name::new("first");
+    const KEYS: Name<P> = Name::new("players");
+    const CHILDREN: Name<ClusterSupervisor<P, ()>> = Name::new("players");
+
     async fn start(sizes: &[usize]) -> Result<Self, SimulationError> {
         watch_panics();
         let (has_children, has_database) = (random_below(2) == 0, random_below(3) == 0);
@@ -140,16 +180,17 @@ impl Game {
             .get(key.parse::<usize>().unwrap())
             .map(Connection::another)
         {
-            Some(store) if has_database => Player::spec(store.clone()).store(store),
-            _ => Player::spec(Connection::default()),
+            Some(store) if has_database => P::with(store.clone()).store::<Book>(store),
+            _ => P::with(Connection::default()),
         };
         let program = move |node: ClusterBuilder| {
-            let (node, spec) = (node.singleton(FIRST, spec("0")), spec.clone());
+            let (node, spec) = (node.singleton(Self::FIRST, spec("0")), spec.clone());
             if has_children {
-                return node
-                    .supervisor(CHILDREN, move |id, ()| spec(id).restart(Restart::Transient));
+                return node.supervisor(Self::CHILDREN, move |id, ()| {
+                    spec(id).restart(Restart::Transient)
+                });
             }
-            node.keyed(KEYS, move |key| {
+            node.keyed(Self::KEYS, move |key| {
                 spec(key).stop_after_idle(Duration::from_secs(1))
             })
         };
@@ -159,6 +200,7 @@ impl Game {
                 .await?;
         cluster.settle().await?;
         let game = Self {
+            players: PhantomData,
             cluster,
             has_children,
             has_database,
@@ -166,10 +208,10 @@ impl Game {
         };
         for number in 0..=POISONER {
             if has_children && number > 0 {
-                let children = game.cluster.node("east", 0).supervisor(CHILDREN);
+                let children = game.cluster.node("east", 0).supervisor(Self::CHILDREN);
                 children.start(&number.to_string(), ()).await?;
             }
-            assert!(Player::prepare(&game.players([number]).await[0]).await);
+            assert!(P::prepare(&game.players([number]).await[0]).await);
         }
         Ok(game)
     }
@@ -186,7 +228,7 @@ impl Game {
         let to = one_of(&[0, 1, POISONER]);
         note(format_args!("poisons {to} with {script:?}"));
         let [from, to] = self.players([POISONER, to]).await;
-        Player::send(&from, &to, script).await == Ok(Ok(false))
+        P::send(&from, &to, script).await == Ok(Ok(false))
     }
 
     fn draw(&self, id: u32) -> Script {
@@ -199,7 +241,7 @@ impl Game {
             script.save = Save::Plain;
         }
         // A child that stops in order is deleted.
-        if random_below(2) == 0 || (self.has_children && script.next(true) == Next::Stops) {
+        if random_below(2) == 0 || (self.has_children && P::promise(script).next == Next::Stops) {
             script.end = End::None;
         }
         script
@@ -222,7 +264,7 @@ impl Game {
     async fn send(&self, index: usize) {
         let sent = self.sent.borrow()[index];
         let [from, to] = self.players([sent.from, sent.to]).await;
-        let answer = Player::send(&from, &to, sent.script).await;
+        let answer = P::send(&from, &to, sent.script).await;
         let sent = &mut self.sent.borrow_mut()[index];
         sent.answers += u32::from(matches!(answer, Ok(_) | Err(CallError::AlreadyHandled)));
         sent.is_confirmed |= answer == Ok(Ok(true));
@@ -240,12 +282,12 @@ impl Game {
         )
         .await;
         let books =
-            join_all((0..PLAYERS).map(async |it| Player::look(&self.players([it]).await[0]).await));
+            join_all((0..PLAYERS).map(async |it| P::look(&self.players([it]).await[0]).await));
         let books: Result<Vec<_>, _> = books.await.into_iter().collect();
         let books = books.map_err(|error| format!("a player does not answer: {error}"))?;
         for sent in &sent {
             let count = books[sent.to as usize].0.get(&sent.script.id);
-            sent.check(count.copied().unwrap_or(0))?;
+            sent.check::<P>(count.copied().unwrap_or(0))?;
         }
         if let Some(open) = sent.iter().find(is_open) {
             return Err(format!("{:?} gets no answer", open.script));
@@ -266,28 +308,29 @@ impl Game {
         Ok(())
     }
 
-    async fn players<const N: usize>(&self, numbers: [u64; N]) -> [ActorRef<Player>; N] {
+    async fn players<const N: usize>(&self, numbers: [u64; N]) -> [ActorRef<P>; N] {
         let node = self.cluster.any_node().await;
         numbers.map(|number| match number {
-            0 => node.singleton(FIRST),
-            _ if self.has_children => node.supervisor(CHILDREN).get(&number.to_string()),
-            _ => node.keyed(KEYS).get(&number.to_string()),
+            0 => node.singleton(Self::FIRST),
+            _ if self.has_children => node.supervisor(Self::CHILDREN).get(&number.to_string()),
+            _ => node.keyed(Self::KEYS).get(&number.to_string()),
         })
     }
 }
 
 impl Sent {
-    fn check(&self, count: u32) -> Result<(), String> {
+    fn check<P: Plays>(&self, count: u32) -> Result<(), String> {
         let must_run = !matches!(self.script.way, Way::Call | Way::Cast);
         let runs = RUNS.with_borrow(|it| it.get(&self.script.id).copied());
         let (runs, script) = runs.unwrap_or((0, self.script));
+        let promise = P::promise(script);
         let most = if must_run && runs > 1 {
             1
         } else {
-            script.count(true)
+            promise.count
         };
         assert!(count <= most, "{script:?} counts {count} times");
-        let must_count = must_run && (runs != 1 || script.is_saved() || script.runs_again());
+        let must_count = must_run && (runs != 1 || promise.is_saved || promise.runs_again);
         if count == 0 && (self.is_confirmed || must_count) {
             return Err(format!(
                 "{script:?} is lost at {}, after {runs} runs",
