@@ -7,6 +7,7 @@
 //! - `bank`: the same for tables and durable sends.
 //! - `backups`: the same for backups and restores.
 //! - `handlers`: the same for methods that fail in each possible way.
+//! - `forms`: a rolling upgrade between the forms of a saved state.
 //! - `effects`: the same for work outside of the cluster, and its answers.
 //! - `indexes`: the same for the rows that follow the states of keyed actors.
 //! - `dependents`: the attachments, tasks and children of an actor end with its incarnation.
@@ -36,6 +37,7 @@ mod couriers;
 mod dependents;
 mod disks;
 mod effects;
+mod forms;
 mod handlers;
 mod history;
 mod indexes;
