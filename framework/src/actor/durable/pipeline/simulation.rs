@@ -439,7 +439,7 @@ fn the_walks_find_a_deliberate_fault_in_each_rule() {
 #[test]
 fn writes_that_overlap_are_spaced_and_bounded_by_number_and_bytes() {
     let begun = |bytes: usize, pause: Duration| {
-        let mut gate = Gate::<(), ()>::new();
+        let mut gate = Gate::<(), ()>::new(false);
         let writes = (0..200).filter_map(|step| {
             gate.begin_method();
             assert_eq!(gate.save((), bytes), Ok(()));

@@ -101,7 +101,7 @@ impl Account {
                 Step::Sleep => sleep(SECOND).await,
                 Step::DropSaving => drop(cx.put(NOTES, &0, &String::new())),
                 Step::PutTooMuch => {
-                    (0..5).for_each(|key| cx.put(NOTES, &key, &"x".repeat(60_000)).stage())
+                    (0..5).for_each(|key| cx.put(NOTES, &key, &"x".repeat(60_000)).stage());
                 }
                 Step::Stop => cx.stop(),
                 Step::Error => return Err(HandlerError::new(409, "on purpose")),

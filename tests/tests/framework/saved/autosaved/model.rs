@@ -28,6 +28,7 @@ enum Outcome {
 
 /// One turn as the manual describes it.
 #[derive(Default)]
+#[allow(clippy::struct_excessive_bools, reason = "the facts are independent")]
 struct ModelTurn {
     saved: Data,
     now: Data,
@@ -70,7 +71,7 @@ impl ModelTurn {
         match step {
             Add(cents) => self.now.cents += cents,
             Put(key) | AwaitPut(key) => {
-                drop(self.now.notes.insert(key, self.now.cents.to_string()))
+                self.now.notes.insert(key, self.now.cents.to_string());
             }
             Remove(key) => drop(self.now.notes.remove(&key)),
             RemoveAll if self.has_staged || self.is_refused => self.is_refused = true,
@@ -135,9 +136,9 @@ fn script(random: &mut TestRng) -> Vec<Step> {
     steps
 }
 
-fn outcome(answer: Result<Result<u64, HandlerError>, CallError>) -> Option<Outcome> {
+fn outcome(answer: &Result<Result<u64, HandlerError>, CallError>) -> Option<Outcome> {
     Some(match answer {
-        Ok(Ok(cents)) => Outcome::Value(cents),
+        Ok(Ok(cents)) => Outcome::Value(*cents),
         Ok(Err(_)) => Outcome::Error,
         Err(CallError::NotSaved(_)) => Outcome::NotSaved,
         Err(CallError::Exited(_)) => Outcome::Exited,
@@ -176,10 +177,10 @@ async fn random_turns_do_what_the_manual_says() {
                     .await
             };
             if random.random() || !(is_final || turn.has_checkpoint) {
-                assert_eq!(outcome(bank.play(&steps).await), Some(expected), "{place}");
+                assert_eq!(outcome(&bank.play(&steps).await), Some(expected), "{place}");
             } else if is_final {
-                assert_eq!(outcome(once().await), Some(expected), "{place}");
-                assert_eq!(outcome(once().await), Some(expected), "repeated, {place}");
+                assert_eq!(outcome(&once().await), Some(expected), "{place}");
+                assert_eq!(outcome(&once().await), Some(expected), "repeated, {place}");
             } else {
                 assert!(once().await.is_err() && once().await.is_err(), "{place}");
             }
