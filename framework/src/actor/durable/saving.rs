@@ -32,7 +32,7 @@ pub(super) const ENTRY_BYTES_MAX: usize = 256 << 10;
 ///
 /// # Panics
 /// The methods panic once the future has been polled.
-#[must_use = "a state is saved by `.await`"]
+#[must_use = "nothing is saved without `.await`, or `.stage()` in an `#[autosaved]` actor"]
 pub struct Saving<'c, A: Actor> {
     pub(super) cx: &'c mut Context<A>,
     write: Write,

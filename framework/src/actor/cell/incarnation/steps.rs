@@ -130,9 +130,18 @@ impl<A: Actor> Runner<'_, A> {
     #[inline(always)]
     pub(super) fn check_may_begin(
         &self,
-        cx: &ActorContext<A>,
+        cx: &mut ActorContext<A>,
         inbox: &mut Inbox<A>,
     ) -> Result<(), Leave<A>> {
+        if A::IS_AUTOSAVED {
+            match self.cell.mailbox().peek_or_idle(inbox) {
+                Some(Item::Message { .. }) if cx.any().renew_if_stale() => {
+                    return Err(Leave::For(Next::AfterSave));
+                }
+                Some(_) => {}
+                None => return Err(Leave::Wait),
+            }
+        }
         if A::HAS_PIPELINED
             && let Some(pipeline) = cx.pipeline()
         {

@@ -36,11 +36,15 @@ pub trait Autosaved: Actor {}
 
 /// The part of an incarnation that saves its field by itself.
 #[derive(Default)]
+#[allow(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Autosave {
     pub(crate) staged: Staged,
     /// Whether the running method has returned an `Err`, or has sent one to its port.
     pub(crate) has_error: bool,
     init_takes_state: bool,
+    /// Whether the other fields may be derived from a state that is deleted. The `#[init]` runs
+    /// again only for a message, because it may stage something, and so bring the record back.
+    pub(crate) is_stale: bool,
     /// Whether the `#[init]` has changed the field, and no write has had the field since.
     pub(super) has_unsaved_start: bool,
 }
@@ -122,13 +126,21 @@ impl AnyContext<'_> {
         self.durable()?.autosave()
     }
 
+    /// Has the actor reinitialised if it is [stale](Autosave::is_stale). Returns whether it is.
+    pub(crate) fn renew_if_stale(&mut self) -> bool {
+        let is_stale = self.autosave().is_some_and(|it| it.is_stale);
+        if is_stale {
+            self.reinitialise();
+        }
+        is_stale
+    }
+
     /// Makes the last write of a turn: its receipt, and all that an autosaved actor has staged.
     pub(crate) async fn write_turn(&mut self) -> Result<(), SaveError> {
         let staged = (self.durable().and_then(Durable::take_turn)).unwrap_or_default();
         self.write_sized(staged.changes, staged.entry_bytes).await?;
-        // The other fields may be derived from the state that is deleted.
-        if staged.forgets && self.autosave().is_some_and(|it| it.init_takes_state) {
-            self.reinitialise();
+        if let Some(autosave) = self.autosave().filter(|_| staged.forgets) {
+            autosave.is_stale = autosave.init_takes_state;
         }
         Ok(())
     }

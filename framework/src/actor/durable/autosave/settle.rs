@@ -5,13 +5,14 @@
 
 use std::mem::take;
 
+use super::Staged;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::durable::field::FieldOrigin;
 use crate::actor::durable::{Durable, pipeline};
 use crate::actor::request::CallError;
 use crate::actor::system::System;
-use crate::actor::turn::LastSave;
+use crate::actor::turn::{DeliveryKind, LastSave};
 use crate::header::exit::{ExitReason, log_failure};
 use crate::mutations::ActorMutation;
 use crate::storage::{Change, SaveError, StoredState};
@@ -73,7 +74,7 @@ impl AnyContext<'_> {
                 CallError::NotSaved(SaveError::Failed(why.to_owned()))
             }
             (None, Some(refusal)) => self.refuse_turn(refusal),
-            (None, None) => match self.stage_end(field, is_mut && !forgets) {
+            (None, None) => match self.stage_end(field, is_mut) {
                 Ok(()) if forgets => return field.load(system, None),
                 Ok(()) => return Ok(()),
                 Err(refusal) => self.refuse_turn(refusal),
@@ -90,8 +91,19 @@ impl AnyContext<'_> {
         let mut state = None;
         if may_differ {
             let now = field.encode().ok_or_else(unencodable)?;
-            state = (!durable.is_unchanged(field, &now)).then_some(Change::State(now));
+            state = Some(now).filter(|it| !durable.is_unchanged(field, it));
         }
+        // Nothing tells whether the change has come before the `forget`, or is meant to follow it.
+        if durable.staged().is_some_and(Staged::forgets)
+            && state
+                .take()
+                .is_some_and(|it| Some(it) != field.encode_default())
+        {
+            let why = "the turn has both changed the `#[autosaved]` field and called `forget`; set \
+                       the field to its default, or keep its new value with `cx.save(..).await`";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
+        let state = state.map(Change::State);
         if state.is_some() || durable.staged().is_some_and(|it| !it.is_empty()) {
             (durable.turn_mut().facts.save).get_or_insert(LastSave::InFlight);
         }
@@ -121,6 +133,7 @@ impl AnyContext<'_> {
         error: CallError,
     ) -> Result<(), ExitReason> {
         let has_called = pipeline::running().is_some_and(|it| it.undo(error));
+        self.warn_if_cut_short();
         let system = self.system();
         let Some(durable) = self.durable() else {
             return Ok(());
@@ -144,6 +157,27 @@ impl AnyContext<'_> {
             self.warn_of_revealed_change();
         }
         Ok(())
+    }
+
+    /// Warns of a failure after a checkpoint, if the message would otherwise have come again.
+    fn warn_if_cut_short(&mut self) {
+        let Some(facts) = self.turn().map(|it| it.facts) else {
+            return;
+        };
+        if facts.save == Some(LastSave::Confirmed)
+            && matches!(
+                facts.delivery,
+                DeliveryKind::Durable | DeliveryKind::Reminder { .. }
+            )
+        {
+            let method = self.header().handling();
+            log_failure!(
+                self.header(),
+                WARN,
+                "a method has failed after a checkpoint, so its reminder or durable message is handled, and the rest of the method never runs; make that rest an effect, or stage a reminder for it before the checkpoint",
+                method
+            );
+        }
     }
 
     fn warn_of_revealed_change(&self) {

@@ -47,6 +47,10 @@ pub(crate) fn hook<'a, A: Actor>(
     cx: &'a mut Context<A>,
     hook: Hook,
 ) -> PooledFuture<'a, ()> {
+    // These hooks belong to the old state, like its monitors and tasks.
+    if cx.any().autosave().is_some_and(|it| it.is_stale) {
+        return PooledFuture::new(async {});
+    }
     pipeline::hook(cx, |cx| {
         let pipeline = cx.pipeline().cloned();
         let turn = PooledFuture::new(async move {
@@ -67,14 +71,17 @@ pub(crate) fn hook<'a, A: Actor>(
     })
 }
 
-/// Returns the turn of `#[stopped]`, which saves only after an orderly end (G16).
+/// Returns the turn of `#[stopped]`, which saves only after an orderly end (G16), and never
+/// brings back a state that was deleted.
 pub(crate) fn stopped<'a, A: Actor>(
     actor: &'a mut A,
     cx: &'a mut Context<A>,
     reason: &'a ExitReason,
 ) -> PooledFuture<'a, ()> {
-    let sound =
-        (cx.durable_ref()).filter(|it| reason.is_expected() && !it.turn().facts.is_spoilt());
+    let sound = cx.durable().and_then(|it| {
+        let is_forgotten = matches!(it.field_origin(), FieldOrigin::Forgotten { .. });
+        (reason.is_expected() && !is_forgotten && !it.turn().facts.is_spoilt()).then_some(it)
+    });
     if let Some(store) = sound.map(|it| Arc::clone(it.record().store())) {
         start_writer(cx, &store);
     } else {

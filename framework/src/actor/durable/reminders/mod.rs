@@ -226,6 +226,9 @@ async fn serve(actor: &mut dyn AnyActor) {
     let Some(reminder) = record.and_then(|it| it.next_reminder().cloned()) else {
         return;
     };
+    if cx.renew_if_stale() {
+        return;
+    }
     if attempts::count(cx, &reminder).await.is_err() {
         return cx.reinitialise();
     }

@@ -91,6 +91,15 @@ async fn stopped_saves_only_after_an_orderly_end() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn stopped_does_not_bring_a_forgotten_state_back() {
+    let bank = Bank::open().await;
+    bank.play(&[Add(1)]).await.unwrap().unwrap();
+    bank.account.prepare(vec![Add(10)], false).await.unwrap();
+    bank.play(&[Forget]).await.unwrap().unwrap();
+    assert_eq!(bank.saved().await, (0, vec![]));
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_casts_of_stopped_wait_for_its_write() {
     let bank = Bank::open().await;
     bank.account

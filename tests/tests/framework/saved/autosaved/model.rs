@@ -55,7 +55,9 @@ impl ModelTurn {
         }
         if has_failed {
             return Outcome::Exited;
-        } else if self.is_refused {
+        }
+        let is_changed = ![0, self.saved.cents].contains(&self.now.cents);
+        if self.is_refused || (self.forgets && is_changed) {
             return Outcome::NotSaved;
         }
         let reply = self.now.cents;

@@ -94,6 +94,16 @@ async fn an_init_that_takes_the_state_runs_again_after_forget() {
     assert_eq!(store.memory.load().await, Ok(None));
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_init_that_stages_a_reminder_does_not_bring_a_forgotten_record_back() {
+    let store = ScriptedStore::default();
+    let (_system, room) = open(&store, 1, true).await;
+    room.close().await.unwrap();
+    tokio::time::sleep(Duration::from_hours(2)).await;
+    assert_eq!(store.memory.load().await, Ok(None));
+    assert_eq!(room.title().await, Ok((Some(1), "None".to_owned())));
+}
+
 #[actor]
 struct ByItself(#[autosaved] u64);
 
