@@ -2,9 +2,10 @@
 //!
 //! The record changes only here, so no write can miss its receipt, its reminder or its followers.
 
+use std::mem::take;
 use std::sync::Arc;
 
-use super::autosave::{Autosave, Staged};
+use super::autosave::{AnyField, Autosave, Staged};
 use super::events::Feeds;
 use super::field::FieldOrigin;
 use super::pipeline::{self, GateWriter, Pipeline};
@@ -13,6 +14,7 @@ use super::{Alarm, ErasedReader};
 use crate::actor::start::watch::HookWatch;
 use crate::actor::turn::{FieldForm, TurnRecord};
 use crate::header::exit::ExitReason;
+use crate::mutations::ActorMutation;
 use crate::storage::{
     AttemptAnswer, Change, Contents, OpenRecord, Receipts, ReceivedAttempt, SaveError, StoredState,
     Storing,
@@ -241,5 +243,60 @@ impl Durable {
 
     pub(crate) fn turn_mut(&mut self) -> &mut TurnRecord {
         &mut self.turn
+    }
+}
+
+/// The steps of an autosaved turn.
+impl Durable {
+    /// Takes the staged changes for a checkpoint with this state, and their size.
+    pub(super) fn take_checkpoint(&mut self, state: StoredState) -> (Vec<Change>, Option<usize>) {
+        let mut staged = self
+            .autosave()
+            .map(|it| take(&mut it.staged))
+            .unwrap_or_default();
+        staged.changes.push(Change::State(state));
+        if !ActorMutation::CheckpointKeepsReminder.is_planted() {
+            staged.changes.extend(self.end_of_reminder());
+        }
+        // The reply is not known yet, and needs the write at the end of the turn.
+        self.receipts().save_reply();
+        (staged.changes, staged.entry_bytes)
+    }
+
+    pub(super) fn end_of_reminder(&mut self) -> Option<Change> {
+        let serving = self.reminders().serving()?;
+        self.record().has_reminder(serving).then_some(Change::Done)
+    }
+
+    /// Takes the changes of a turn that is settled.
+    pub(super) fn take_turn(&mut self) -> Option<Staged> {
+        let autosave = self.autosave()?;
+        let (mut staged, has_unsaved_start) =
+            (take(&mut autosave.staged), autosave.has_unsaved_start);
+        // The other changes may rest on the work of the `#[init]`.
+        if has_unsaved_start
+            && Change::last_state(&staged.changes).is_none()
+            && (self.receipts().is_open() || !self.record().has_all(&staged.changes))
+        {
+            (staged.changes).extend(self.state_of_restart().cloned().map(Change::State));
+        }
+        Some(staged)
+    }
+
+    /// Makes the present value of the field the one with which the next turn is compared.
+    pub(super) fn remember(&mut self, field: &dyn AnyField) {
+        if let Some(now) = field
+            .encode()
+            .filter(|it| Some(it) != self.state_of_restart())
+        {
+            *self.field_origin() = FieldOrigin::Init(now);
+        }
+    }
+
+    pub(super) fn is_unchanged(&self, field: &dyn AnyField, now: &StoredState) -> bool {
+        match self.state_of_restart() {
+            Some(before) => before == now,
+            None => field.encode_default().as_ref() == Some(now),
+        }
     }
 }

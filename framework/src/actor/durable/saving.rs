@@ -5,7 +5,6 @@ use std::pin::Pin;
 use std::task::{self, Poll};
 use std::time::{Duration, SystemTime};
 
-use super::Durable;
 use super::pipeline::{self, Flushing, Pipeline};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
@@ -214,8 +213,8 @@ impl Write {
 
     /// Adds the changes to the turn of an autosaved actor. A write with a state is a checkpoint,
     /// and goes on with all changes of the turn. Any other has ended.
-    fn join_turn(&mut self, durable: &mut Durable) -> Result<(), SaveError> {
-        let Some(autosave) = durable.autosave() else {
+    fn join_turn(&mut self, cx: &mut AnyContext<'_>) -> Result<(), SaveError> {
+        let Some(autosave) = cx.autosave() else {
             return Ok(());
         };
         let changes = self.take_changes();
@@ -224,7 +223,7 @@ impl Write {
             _ => None,
         };
         autosave.stage(changes)?;
-        if let Some(state) = state {
+        if let Some((state, durable)) = state.zip(cx.durable()) {
             let changes;
             (changes, self.entry_bytes) = durable.take_checkpoint(state);
             (self.progress, self.waits_for_reply) = (Progress::Collecting(Ok(changes)), false);
@@ -322,11 +321,8 @@ impl Write {
         cx: &mut AnyContext<'_>,
         task: &mut task::Context<'_>,
     ) -> Poll<Result<(), SaveError>> {
-        if self.is_of_actor
-            && matches!(self.progress, Progress::Collecting(_))
-            && let Some(durable) = cx.durable()
-        {
-            self.join_turn(durable)?;
+        if self.is_of_actor && matches!(self.progress, Progress::Collecting(_)) {
+            self.join_turn(cx)?;
             if matches!(self.progress, Progress::Ended) {
                 return Poll::Ready(Ok(()));
             }

@@ -14,18 +14,15 @@ mod settle;
 mod staged;
 mod turns;
 
-use std::mem::take;
-
-pub(crate) use self::settle::settle;
+pub(crate) use self::settle::{AnyField, settle};
 pub(crate) use self::staged::Staged;
 pub(crate) use self::turns::{Hook, hook, method, stopped};
-use super::{Durable, HasSavedField, Saving};
+use super::{HasSavedField, Saving};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::start::spec::{ChildSpec, StartFuture};
 use crate::message::Storable;
-use crate::mutations::ActorMutation;
-use crate::storage::{Change, SaveError, StoredState};
+use crate::storage::{Change, SaveError};
 
 /// An actor whose struct has an `#[autosaved]` field.
 #[diagnostic::on_unimplemented(
@@ -84,43 +81,6 @@ impl Autosave {
     }
 }
 
-impl Durable {
-    /// Takes the staged changes for a checkpoint with this state, and their size.
-    pub(super) fn take_checkpoint(&mut self, state: StoredState) -> (Vec<Change>, Option<usize>) {
-        let mut staged = self
-            .autosave()
-            .map(|it| take(&mut it.staged))
-            .unwrap_or_default();
-        staged.changes.push(Change::State(state));
-        if !ActorMutation::CheckpointKeepsReminder.is_planted() {
-            staged.changes.extend(self.end_of_reminder());
-        }
-        // The reply is not known yet, and needs the write at the end of the turn.
-        self.receipts().save_reply();
-        (staged.changes, staged.entry_bytes)
-    }
-
-    fn end_of_reminder(&mut self) -> Option<Change> {
-        let serving = self.reminders().serving()?;
-        self.record().has_reminder(serving).then_some(Change::Done)
-    }
-
-    /// Takes the changes of a turn that is settled.
-    fn take_turn(&mut self) -> Option<Staged> {
-        let autosave = self.autosave()?;
-        let (mut staged, has_unsaved_start) =
-            (take(&mut autosave.staged), autosave.has_unsaved_start);
-        // The other changes may rest on the work of the `#[init]`.
-        if has_unsaved_start
-            && Change::last_state(&staged.changes).is_none()
-            && (self.receipts().is_open() || !self.record().has_all(&staged.changes))
-        {
-            (staged.changes).extend(self.state_of_restart().cloned().map(Change::State));
-        }
-        Some(staged)
-    }
-}
-
 impl AnyContext<'_> {
     pub(crate) fn autosave(&mut self) -> Option<&mut Autosave> {
         self.durable()?.autosave()
@@ -137,7 +97,10 @@ impl AnyContext<'_> {
 
     /// Makes the last write of a turn: its receipt, and all that an autosaved actor has staged.
     pub(crate) async fn write_turn(&mut self) -> Result<(), SaveError> {
-        let staged = (self.durable().and_then(Durable::take_turn)).unwrap_or_default();
+        let staged = match self.durable() {
+            Some(durable) => durable.take_turn().unwrap_or_default(),
+            None => Staged::default(),
+        };
         self.write_sized(staged.changes, staged.entry_bytes).await?;
         if let Some(autosave) = self.autosave().filter(|_| staged.forgets) {
             autosave.is_stale = autosave.init_takes_state;

@@ -8,8 +8,7 @@ use std::mem::take;
 use super::Staged;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
-use crate::actor::durable::field::FieldOrigin;
-use crate::actor::durable::{Durable, pipeline};
+use crate::actor::durable::pipeline;
 use crate::actor::request::CallError;
 use crate::actor::system::System;
 use crate::actor::turn::{DeliveryKind, LastSave};
@@ -18,7 +17,7 @@ use crate::mutations::ActorMutation;
 use crate::storage::{Change, SaveError, StoredState};
 
 /// The `#[autosaved]` field of an actor, without its type.
-pub(super) trait AnyField {
+pub(crate) trait AnyField {
     /// Returns `None` if the value cannot be encoded.
     fn encode(&self) -> Option<StoredState>;
 
@@ -187,25 +186,6 @@ impl AnyContext<'_> {
         let (actor, method) = (self.header().type_name(), self.header().handling());
         if self.is_first_warning(text, method) {
             tracing::warn!(target: "quorate::exit", actor, method, "{text}");
-        }
-    }
-}
-
-impl Durable {
-    /// Makes the present value of the field the one with which the next turn is compared.
-    pub(super) fn remember(&mut self, field: &dyn AnyField) {
-        if let Some(now) = field
-            .encode()
-            .filter(|it| Some(it) != self.state_of_restart())
-        {
-            *self.field_origin() = FieldOrigin::Init(now);
-        }
-    }
-
-    fn is_unchanged(&self, field: &dyn AnyField, now: &StoredState) -> bool {
-        match self.state_of_restart() {
-            Some(before) => before == now,
-            None => field.encode_default().as_ref() == Some(now),
         }
     }
 }

@@ -12,9 +12,9 @@ use crate::storage::{Change, EntryChange, RowRange, SaveError};
 /// The changes of one turn since its beginning or its last checkpoint.
 #[derive(Default)]
 pub(crate) struct Staged {
-    pub(super) changes: Vec<Change>,
+    pub(crate) changes: Vec<Change>,
     /// The size of the entries and messages; `None` without any.
-    pub(super) entry_bytes: Option<usize>,
+    pub(crate) entry_bytes: Option<usize>,
     pub(super) forgets: bool,
     /// The reason why a change is missing, so that none of the others may be written.
     pub(super) refusal: Option<SaveError>,

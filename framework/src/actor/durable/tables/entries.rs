@@ -2,9 +2,8 @@
 
 use bytes::Bytes;
 
-use crate::actor::durable::Durable;
 use crate::actor::durable::autosave::Staged;
-use crate::storage::{ActorEntries, RowRange, SaveError, SpaceId};
+use crate::storage::{ActorEntries, OpenRecord, RowRange, SaveError, SpaceId};
 
 /// The entries of all tables of an actor.
 pub(super) struct TableEntries<'c> {
@@ -14,9 +13,9 @@ pub(super) struct TableEntries<'c> {
 
 impl<'c> TableEntries<'c> {
     /// Returns `None` for an actor that has no entry in any table.
-    pub(super) fn of(durable: &'c Durable) -> Option<Self> {
-        let staged = durable.staged().filter(|it| !it.is_empty());
-        let tables = durable.record().tables();
+    pub(super) fn of(record: &'c OpenRecord, staged: Option<&'c Staged>) -> Option<Self> {
+        let staged = staged.filter(|it| !it.is_empty());
+        let tables = record.tables();
         let saved = tables.filter(|_| !staged.is_some_and(Staged::forgets));
         let saved = saved.map(|(entries, space)| (&**entries, space));
         (saved.is_some() || staged.is_some()).then_some(Self { saved, staged })

@@ -131,15 +131,17 @@ impl<A: Actor> Context<A> {
         table.note_use(self.system(), A::NAME);
         let durable = self.durable_ref().filter(|it| !it.record().needs_load());
         let durable = durable.ok_or_else(|| unavailable(no_store()))?;
-        Ok(TableEntries::of(durable).map(|entries| TableReader {
-            table,
-            entries,
-            store: &**durable.record().store(),
-            turn: durable.turn(),
-            system: self.system(),
-            actor: A::NAME,
-            own_head: value_head(V::STORED_SCHEMA.own()),
-        }))
+        Ok(
+            TableEntries::of(durable.record(), durable.staged()).map(|entries| TableReader {
+                table,
+                entries,
+                store: &**durable.record().store(),
+                turn: durable.turn(),
+                system: self.system(),
+                actor: A::NAME,
+                own_head: value_head(V::STORED_SCHEMA.own()),
+            }),
+        )
     }
 }
 
