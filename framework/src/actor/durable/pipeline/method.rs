@@ -93,7 +93,7 @@ pub(super) fn wait_until_empty(pipeline: Arc<Pipeline>) -> Flushing {
     {
         metrics::waited_for_gate(actor, method);
     }
-    pipeline.work.notify_one();
+    pipeline.wake_writer();
     Box::pin(async move { pipeline.ready(false).await })
 }
 
@@ -126,7 +126,7 @@ pub(crate) async fn run(pipeline: Arc<Pipeline>, mut method: PooledFuture<'_, ()
     .await;
     std::mem::forget(unfinished);
     pipeline.gate.lock().end_method();
-    pipeline.work.notify_one();
+    pipeline.wake_writer();
 }
 
 /// Makes the future of a hook that no message starts. It begins when the gate is empty (G1), and

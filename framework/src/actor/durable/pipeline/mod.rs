@@ -33,6 +33,7 @@ pub(crate) use self::gate::HeldKind;
 use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::GateWriter;
+use self::writer::WriterTask;
 use crate::actor::request::CallError;
 use crate::id::ActorId;
 use crate::runtime::lock::Mutex;
@@ -43,7 +44,9 @@ type ActorGate = Gate<UnwrittenRecord, GatedEffect>;
 /// The gate of an actor, with the means to wait for it.
 pub(crate) struct Pipeline {
     gate: Mutex<ActorGate>,
-    /// Wakes the writer.
+    /// `None` once the writer has ended. It is locked before the gate.
+    task: Mutex<Option<WriterTask>>,
+    /// Wakes the task of the writer.
     work: Notify,
     /// Wakes those that wait for the writer.
     progress: Notify,
@@ -55,6 +58,7 @@ impl Pipeline {
     fn new(has_transactions: bool) -> Self {
         Self {
             gate: Mutex::new(Gate::new(has_transactions)),
+            task: Mutex::default(),
             work: Notify::new(),
             progress: Notify::new(),
             stall: Mutex::default(),
@@ -96,7 +100,7 @@ impl Pipeline {
     pub(crate) fn hold(&self, effect: GatedEffect, kind: HeldKind) {
         let held = self.gate.lock().hold(effect, kind, method::runs_in(self));
         match held {
-            Ok(()) => self.work.notify_one(),
+            Ok(()) => self.wake_writer(),
             Err(dropped) => effects::fail(dropped),
         }
     }
@@ -121,7 +125,7 @@ impl Pipeline {
     pub(crate) fn fail_method(&self, error: CallError) {
         self.fail(|gate| gate.fail_method(error));
         // A transaction may have let a save join, of which the writer does not know yet.
-        self.work.notify_one();
+        self.wake_writer();
     }
 
     fn fail(&self, change: impl FnOnce(&mut ActorGate) -> Dropped<GatedEffect>) {

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use tokio::task::JoinSet;
+use tokio::runtime::Handle;
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
-use tracing::Instrument;
+use tracing::{Instrument, Span};
 
 use super::Pipeline;
 use super::effects::{CastTarget, GatedEffect, Sending};
@@ -29,38 +30,43 @@ const STALL_MAX: Duration = Duration::from_mins(1);
 pub(crate) struct GateWriter {
     pipeline: Arc<Pipeline>,
     store: Arc<dyn StateStore>,
-    task: JoinSet<()>,
+}
+
+/// The task of a writer. It runs only while the gate has work, so an idle actor has none.
+pub(super) struct WriterTask {
+    writing: Arc<Writing>,
+    running: Option<JoinHandle<()>>,
 }
 
 impl GateWriter {
-    /// Starts the writer of a state that was just loaded. `wake` wakes the actor's message loop.
+    /// Makes the writer of a state that was just loaded. `wake` wakes the actor's message loop.
     pub(crate) fn start(
         header: HeaderRef,
         store: Arc<dyn StateStore>,
         wake: Box<dyn Fn() + Send + Sync>,
         has_transactions: bool,
     ) -> Self {
-        let (pipeline, mut task) = (Arc::new(Pipeline::new(has_transactions)), JoinSet::new());
-        let current = Current::of(&header);
+        let pipeline = Arc::new(Pipeline::new(has_transactions));
         if let Some(hold) = header.hold_state() {
             let own = Arc::downgrade(&pipeline);
             let is_empty = move || own.upgrade().is_none_or(|it| it.gate.lock().is_empty());
             hold.set_gate(header.id, Some(Box::new(is_empty)));
         }
-        let writing = Writing {
+        let writing = Arc::new(Writing {
             pipeline: Arc::clone(&pipeline),
             store: Arc::clone(&store),
+            current: Current::of(&header),
             header,
             wake,
-        };
-        task.spawn(erased(
-            async move { current.scope_beside(writing.run()).await }.in_current_span(),
-        ));
-        Self {
-            pipeline,
-            store,
-            task,
-        }
+            runtime: Handle::current(),
+            span: Span::current(),
+            origin: Instant::now(),
+        });
+        *pipeline.task.lock() = Some(WriterTask {
+            writing,
+            running: None,
+        });
+        Self { pipeline, store }
     }
 
     pub(crate) fn pipeline(&self) -> &Arc<Pipeline> {
@@ -68,12 +74,20 @@ impl GateWriter {
     }
 
     /// Ends the task. Calls that are still held end for this reason (G9).
-    pub(crate) async fn end(mut self, reason: ExitReason) {
-        self.task.shutdown().await;
+    pub(crate) async fn end(self, reason: ExitReason) {
+        if let Some(task) = self.abort_task() {
+            drop(task.await);
+        }
         self.abort(match reason {
             ExitReason::LeaseExpired => CallError::LeaseExpired,
             reason => CallError::Exited(reason),
         });
+    }
+
+    /// Aborts the task, and lets no other begin.
+    fn abort_task(&self) -> Option<JoinHandle<()>> {
+        let task = self.pipeline.task.lock().take();
+        task?.running.inspect(JoinHandle::abort)
     }
 
     fn abort(&self, error: CallError) {
@@ -90,6 +104,36 @@ impl GateWriter {
 impl Drop for GateWriter {
     fn drop(&mut self) {
         self.abort(CallError::Exited(ExitReason::Killed));
+        drop(self.abort_task());
+    }
+}
+
+impl Pipeline {
+    /// Has the writer look at the gate. The caller must not hold the gate's lock.
+    pub(super) fn wake_writer(&self) {
+        let mut task = self.task.lock();
+        let Some(WriterTask { writing, running }) = &mut *task else {
+            return;
+        };
+        if running.is_some() {
+            self.work.notify_one();
+        } else if !self.gate.lock().is_empty() {
+            let own = Arc::clone(writing);
+            let work = async move { own.current.scope_beside(own.run()).await };
+            let work = erased(work.instrument(writing.span.clone()));
+            *running = Some(writing.runtime.spawn(work));
+        }
+    }
+
+    /// Returns whether the writer's task must end. Any later work then starts a new task, because
+    /// [`wake_writer`](Self::wake_writer) takes the same lock after its change of the gate.
+    fn retire_writer(&self) -> bool {
+        let mut task = self.task.lock();
+        let is_empty = self.gate.lock().is_empty();
+        if let Some(task) = task.as_mut().filter(|_| is_empty) {
+            task.running = None;
+        }
+        is_empty
     }
 }
 
@@ -99,11 +143,17 @@ struct Writing {
     store: Arc<dyn StateStore>,
     header: HeaderRef,
     wake: Box<dyn Fn() + Send + Sync>,
+    current: Current,
+    /// The actor's runtime, because any thread may answer a port.
+    runtime: Handle,
+    span: Span,
+    /// The beginning of the gate's time.
+    origin: Instant,
 }
 
 impl Writing {
-    async fn run(self) {
-        let (pipeline, origin) = (&*self.pipeline, Instant::now());
+    async fn run(&self) {
+        let (pipeline, origin) = (&*self.pipeline, self.origin);
         // The write that waits for its place in the store's order, and those that have theirs.
         let mut beginning: Option<Storing<Storing<()>>> = None;
         let mut begun: VecDeque<Storing<()>> = VecDeque::new();
@@ -120,6 +170,9 @@ impl Writing {
             })
             .await;
             pipeline.progress.notify_waiters();
+            if pipeline.retire_writer() {
+                return;
+            }
             let next_write = pipeline
                 .gate
                 .lock()

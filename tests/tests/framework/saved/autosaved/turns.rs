@@ -192,3 +192,21 @@ async fn a_range_has_the_staged_entries_on_each_of_its_pages() {
         (0..=255).filter(|it| it % 3 != 0).collect::<Vec<u8>>()
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_idle_actor_has_no_task_for_its_writes() {
+    let tasks = || {
+        tokio::runtime::Handle::current()
+            .metrics()
+            .num_alive_tasks()
+    };
+    let bank = Bank::open().await;
+    bank.store.hold();
+    let call = begin(&bank, &[Add(1)]).await;
+    let while_writing = tasks();
+    bank.store.end_oldest(Ok(())).await;
+    assert_eq!(call.await.unwrap(), Ok(Ok(1)));
+    settle().await;
+    // The other task was the caller.
+    assert_eq!(tasks(), while_writing - 2);
+}
