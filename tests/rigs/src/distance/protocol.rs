@@ -60,6 +60,8 @@ pub(super) enum Method {
     SaveLarge,
     /// A save in a method that is not pipelined.
     SaveUnmarked,
+    /// A save of the autosaved singleton, whatever the target is. Only the mode `rates` has it.
+    Draw,
     /// A save that adds the [`request_id`] of the call to the actor's log.
     Append,
     AppendOnce,

@@ -29,6 +29,7 @@ async fn quorate(testbed: &mut Testbed<'_>) -> Outcome {
     let (singleton, key) = (&Target::Singleton, &Target::keys("busy", 1));
     let parts = [
         ("singleton", singleton, Method::Save, CALLERS),
+        ("autosaved", singleton, Method::Draw, CALLERS),
         ("key", key, Method::Save, CALLERS),
         ("singleton-1000", singleton, Method::Save, 1_000),
         ("key-1000", key, Method::Save, 1_000),
@@ -51,6 +52,7 @@ async fn quorate(testbed: &mut Testbed<'_>) -> Outcome {
         let limit = options.geography.majority_ms(testbed.region_of(node));
         let calls = match (target, method) {
             (_, Method::SaveUnmarked) => "Saves a second without `#[pipelined]`",
+            (_, Method::Draw) => "Saves a second of one `#[autosaved]` singleton",
             (Target::Singleton, _) => "Saves a second of one singleton",
             _ => SAVES_OF_A_KEY,
         };

@@ -26,6 +26,8 @@ const SPREADING: Duration = Duration::from_secs(8);
 #[derive(Clone, Copy)]
 pub(super) struct Layout<'a> {
     pub(super) name: &'a str,
+    /// The variant of the nodes' program: `plain`, `indexed` or `forms`.
+    pub(super) program: &'a str,
     pub(super) regions: usize,
     /// The voters of each region.
     pub(super) voters: usize,
@@ -42,14 +44,15 @@ pub(super) struct RunningCluster {
     pub(super) testbed: Testbed<Tallies>,
     pub(super) carts: KeyedActors<Cart>,
     pub(super) dir: PathBuf,
+    pub(super) client: Client,
     nodes: usize,
     has_database: bool,
-    _client: Client,
 }
 
 impl Layout<'_> {
     pub(super) const ONE_NODE: Layout<'static> = Layout {
         name: "1 node",
+        program: "plain",
         regions: 1,
         voters: 1,
         further: 0,
@@ -117,7 +120,7 @@ impl RunningCluster {
             let mut command = this_program(limit.as_ref().map_or(&[], |it| it))?;
             testbed.spawn(
                 node,
-                command.arg("node").arg(&file),
+                command.arg("node").arg(&file).arg(layout.program),
                 Some(file.with_extension("log")),
             )?;
         }
@@ -138,7 +141,7 @@ impl RunningCluster {
             dir,
             nodes,
             has_database: layout.database.is_some(),
-            _client: client,
+            client,
         })
     }
 
@@ -149,6 +152,13 @@ impl RunningCluster {
         }
         let nodes = (0..self.nodes).filter_map(|it| self.testbed.process(it));
         Servers::Processes(nodes.map(|it| it.node().as_raw_pid()).collect())
+    }
+
+    /// Returns the bytes that a field of the first node's `/proc/PID/status` gives.
+    pub(super) fn memory(&self, field: &str) -> Outcome<u64> {
+        let node = self.testbed.process(0);
+        let bytes = node.and_then(|it| it.memory("status", field));
+        Ok(bytes.ok_or("the node has died")?)
     }
 
     /// Returns the function that saves a value in the cart with a number.

@@ -84,7 +84,7 @@ impl Servers {
     }
 
     /// Returns the usage once checkpoints and slow replicas have finished their work.
-    async fn usage_at_rest(&self) -> [f64; 2] {
+    pub(super) async fn usage_at_rest(&self) -> [f64; 2] {
         let mut last = self.usage();
         for _ in 0..50 {
             sleep(Duration::from_millis(300)).await;

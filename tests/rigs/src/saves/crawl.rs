@@ -23,13 +23,8 @@ pub(super) async fn run(dir: &Path, keys: u64, memory_max: Option<u64>) -> Outco
         },
     )
     .await?;
-    let memory = |it: &RunningCluster, field| {
-        let node = it.testbed.process(0);
-        node.and_then(|node| node.memory("status", field))
-            .ok_or("the node has died")
-    };
     let (before, began, carts) = (
-        memory(&cluster, "RssAnon:")?,
+        cluster.memory("RssAnon:")?,
         Instant::now(),
         cluster.carts.clone(),
     );
@@ -49,8 +44,8 @@ pub(super) async fn run(dir: &Path, keys: u64, memory_max: Option<u64>) -> Outco
     call_all(keys, 64, read).await?;
     let rate = keys as f64 / began.elapsed().as_secs_f64();
     let (growth, peak) = (
-        memory(&cluster, "RssAnon:")? - before,
-        memory(&cluster, "VmHWM:")?,
+        cluster.memory("RssAnon:")? - before,
+        cluster.memory("VmHWM:")?,
     );
     if let Some(limit) = memory_max {
         let (keys, limit) = (Grouped(keys), Grouped(limit));

@@ -4,6 +4,7 @@
 //! - `cost`: the callers, and the processor time and disk bytes of the servers meanwhile.
 //! - `peers`: the same saves in etcd, and as plain upserts in PostgreSQL.
 //! - `crawl`, `flood`: more keys than fit into memory, and more calls than can be answered.
+//! - `forms`: the same save by hand, pipelined and autosaved.
 //! - `index`: the fill of an index, and its pages.
 //!
 //! `benches/README.md` has the method and the figures.
@@ -12,6 +13,7 @@ mod cluster;
 mod cost;
 mod crawl;
 mod flood;
+mod forms;
 mod index;
 mod node;
 mod peers;
@@ -29,6 +31,7 @@ const USAGE: &str = "usage: saves MODE
   layout 1|1+1+1|3         one node, three regions of one node, or one region of three voters
   etcd PROGRAM             three voters beside three members of etcd
   nodes                    three voters alone, and with six further nodes of each kind
+  forms                    the same save by hand, pipelined and autosaved
   postgres DATABASE_URL    one node on an empty database of this machine, beside pgbench
   crawl KEYS [MIB]         reads each key once, on a node with at most so much memory
   index KEYS               adds an index to so many keys, and reads pages
@@ -42,8 +45,7 @@ pub fn main() -> ExitCode {
     let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
     on_this_thread(async {
         let outcome = match arguments[..] {
-            ["node", file] => node::run(file.as_ref(), false).await,
-            ["node", file, "indexed"] => node::run(file.as_ref(), true).await,
+            ["node", file, program] => node::run(file.as_ref(), program).await,
             _ => drive(&arguments).await,
         };
         outcome.map_or_else(
@@ -65,6 +67,7 @@ async fn drive(arguments: &[&str]) -> Outcome {
         ["layout", "3"] => costs(dir, Layout::THREE_VOTERS).await.map(drop),
         ["etcd", program] => beside_etcd(dir, program).await,
         ["nodes"] => with_further_nodes(dir).await,
+        ["forms"] => forms::run(dir).await,
         ["postgres", url] => beside_pgbench(dir, url).await,
         ["crawl", keys] => crawl::run(dir, keys.parse()?, None).await,
         ["crawl", keys, mib] => crawl::run(dir, keys.parse()?, Some(mib.parse()?)).await,

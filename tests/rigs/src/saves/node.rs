@@ -6,7 +6,7 @@ use std::time::Instant;
 use quorate_regions::Index;
 use quorate_regions::prelude::*;
 
-use super::flood;
+use super::{flood, forms};
 use crate::Outcome;
 use crate::testbed::process::die_with_the_parent;
 use crate::testbed::protocol::Output;
@@ -57,10 +57,12 @@ impl Cart {
 }
 
 /// Runs a node until the driver ends.
-pub(super) async fn run(file: &Path, has_index: bool) -> Outcome {
+pub(super) async fn run(file: &Path, program: &str) -> Outcome {
     die_with_the_parent()?;
     let mut builder = Cluster::builder(Config::load(file)?).keyed(CARTS, |_| Cart::spec());
-    if has_index {
+    if program == "forms" {
+        builder = forms::register(builder);
+    } else if program == "indexed" {
         builder = builder.index(CARTS, BY_NUMBER, |contents: &Vec<u8>| {
             Some((u64::from_be_bytes(*contents.first_chunk()?), ()))
         });
