@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use super::autosave::FieldOf;
 use super::{Stateful, decode};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
@@ -183,7 +184,9 @@ impl<A: Actor> StartFn<A> {
             Box::pin(async move {
                 await_field(cx, true);
                 let mut started = start.run(cx).await?;
-                if let Start::Ready(actor) = &mut started {
+                if let Start::Ready(actor) = &mut started
+                    && !(A::IS_AUTOSAVED && cx.any().keeps_first_value(&FieldOf(actor)))
+                {
                     set_field(actor, cx)?;
                 }
                 await_field(cx, false);

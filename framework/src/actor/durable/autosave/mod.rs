@@ -14,10 +14,10 @@ mod settle;
 mod staged;
 mod turns;
 
-pub(crate) use self::settle::{AnyField, settle};
+pub(crate) use self::settle::{AnyField, FieldOf, settle};
 pub(crate) use self::staged::Staged;
 pub(crate) use self::turns::{Hook, hook, method, stopped};
-use super::{HasSavedField, Saving};
+use super::{Durable, HasSavedField, Saving};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::start::spec::{ChildSpec, StartFuture};
@@ -38,7 +38,8 @@ pub(crate) struct Autosave {
     pub(crate) staged: Staged,
     /// Whether the running method has returned an `Err`, or has sent one to its port.
     pub(crate) has_error: bool,
-    init_takes_state: bool,
+    /// Whether the `#[init]` takes the state, or gives the field another value than its default.
+    init_shapes_state: bool,
     /// Whether the other fields may be derived from a state that is deleted. The `#[init]` runs
     /// again only for a message, because it may stage something, and so bring the record back.
     pub(crate) is_stale: bool,
@@ -97,13 +98,13 @@ impl AnyContext<'_> {
 
     /// Makes the last write of a turn: its receipt, and all that an autosaved actor has staged.
     pub(crate) async fn write_turn(&mut self) -> Result<(), SaveError> {
-        let staged = match self.durable() {
-            Some(durable) => durable.take_turn().unwrap_or_default(),
-            None => Staged::default(),
-        };
+        let staged = self
+            .durable()
+            .and_then(Durable::take_turn)
+            .unwrap_or_default();
         self.write_sized(staged.changes, staged.entry_bytes).await?;
         if let Some(autosave) = self.autosave().filter(|_| staged.forgets) {
-            autosave.is_stale = autosave.init_takes_state;
+            autosave.is_stale = autosave.init_shapes_state;
         }
         Ok(())
     }

@@ -62,7 +62,9 @@ pub(crate) fn hook<'a, A: Actor>(
                 Hook::Stopped(reason) => actor.stopped(&reason, cx).await,
             }
             settle(actor, cx, true);
-            drop(cx.any().write_turn().await);
+            if cx.durable().is_some() {
+                drop(cx.any().write_turn().await);
+            }
         });
         match pipeline {
             Some(pipeline) => PooledFuture::new(pipeline::run(pipeline, turn)),
@@ -123,9 +125,19 @@ impl AnyContext<'_> {
         if let (Some(durable), Some(given)) = (self.durable(), given)
             && let Some(autosave) = durable.autosave()
         {
-            autosave.init_takes_state = true;
+            autosave.init_shapes_state = true;
             *durable.field_origin() = FieldOrigin::Init(given);
         }
+    }
+
+    /// Returns whether the field keeps the value from an `#[init]` that has not taken the state,
+    /// as it does while no state is saved.
+    pub(in crate::actor::durable) fn keeps_first_value(&mut self, field: &dyn AnyField) -> bool {
+        if let Some(autosave) = self.autosave() {
+            autosave.init_shapes_state = field.encode() != field.encode_default();
+        }
+        self.durable()
+            .is_some_and(|it| it.record().state().is_none())
     }
 
     /// Makes the result of the `#[init]` the value to which an undo returns.
@@ -139,7 +151,7 @@ impl AnyContext<'_> {
         let Some(autosave) = durable.autosave() else {
             return Ok(());
         };
-        autosave.has_unsaved_start = is_changed && autosave.init_takes_state;
+        autosave.has_unsaved_start = is_changed && autosave.init_shapes_state;
         if autosave.staged.forgets {
             let why = "an `#[init]` cannot `forget`; do that in a method";
             return Err(SaveError::Failed(why.to_owned()));

@@ -104,6 +104,47 @@ async fn an_init_that_stages_a_reminder_does_not_bring_a_forgotten_record_back()
     assert_eq!(room.title().await, Ok((Some(1), "None".to_owned())));
 }
 
+/// Begins with a credit, and does not take the loaded state.
+#[actor]
+struct Voucher(#[autosaved] u64);
+
+#[actor]
+impl Voucher {
+    #[init]
+    fn issue(cents: u64) -> Self {
+        Self(cents)
+    }
+
+    pub fn spend(&mut self, cents: u64) -> Result<u64, String> {
+        self.0 = self.0.checked_sub(cents).ok_or("too little")?;
+        Ok(self.0)
+    }
+
+    pub fn close(&mut self, cx: &mut Context<Self>) {
+        cx.forget().stage();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_value_of_an_init_counts_while_no_state_is_saved() {
+    let (system, store) = (System::new("vouchers"), ScriptedStore::default());
+    let issue = async || {
+        system
+            .spawn(Voucher::spec(100).store(store.clone()))
+            .await
+            .unwrap()
+    };
+    let first = issue().await;
+    first.spend(101).await.unwrap().unwrap_err();
+    assert_eq!((first.spend(0).await, store.saves()), (Ok(Ok(100)), 0));
+    assert_eq!(first.spend(100).await, Ok(Ok(0)));
+    system.terminate(&first).await;
+    let second = issue().await;
+    assert_eq!(second.spend(0).await, Ok(Ok(0)));
+    second.close().await.unwrap();
+    assert_eq!(second.spend(0).await, Ok(Ok(100)));
+}
+
 #[actor]
 struct ByItself(#[autosaved] u64);
 
