@@ -26,7 +26,9 @@ impl SaveError {
     }
 
     pub(crate) fn dropped() -> Self {
-        Self::Failed("the method has built a save, and has not awaited it".to_owned())
+        Self::Failed(
+            "the method has built a save, and has neither staged nor awaited it".to_owned(),
+        )
     }
 }
 

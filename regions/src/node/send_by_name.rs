@@ -38,7 +38,7 @@ use crate::sharding::RefNames;
 /// ```
 pub trait SendByName: sealed::IsSaving + Sized {
     /// Saves a durable message for the keyed actor with this name and key.
-    #[must_use = "a state is saved by `.await`"]
+    #[must_use = "nothing is sent without `.stage()`, or `.await` if the actor saves by hand"]
     fn send_to<B: Actor, M: Method<Actor = B>>(
         self,
         name: Name<B>,
@@ -48,7 +48,7 @@ pub trait SendByName: sealed::IsSaving + Sized {
 
     /// As [`send_to`](Self::send_to), for the actor [`at`](crate::KeyedActors::at) a place or in a
     /// region.
-    #[must_use = "a state is saved by `.await`"]
+    #[must_use = "nothing is sent without `.stage()`, or `.await` if the actor saves by hand"]
     fn send_to_at<B: Actor, M: Method<Actor = B>>(
         self,
         name: Name<B>,
@@ -58,7 +58,7 @@ pub trait SendByName: sealed::IsSaving + Sized {
     ) -> Self;
 
     /// As [`send_to_singleton`](Self::send_to_singleton), for a regional singleton in this region.
-    #[must_use = "a state is saved by `.await`"]
+    #[must_use = "nothing is sent without `.stage()`, or `.await` if the actor saves by hand"]
     fn send_to_singleton_at<B: Actor, M: Method<Actor = B>>(
         self,
         name: Name<B>,
@@ -67,7 +67,7 @@ pub trait SendByName: sealed::IsSaving + Sized {
     ) -> Self;
 
     /// Saves a durable message for the singleton with this name.
-    #[must_use = "a state is saved by `.await`"]
+    #[must_use = "nothing is sent without `.stage()`, or `.await` if the actor saves by hand"]
     fn send_to_singleton<B: Actor, M: Method<Actor = B>>(
         self,
         name: Name<B>,

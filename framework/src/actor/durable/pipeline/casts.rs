@@ -174,7 +174,7 @@ impl Drop for UnsentCast {
                 .1
                 .as_ref()
                 .map_or_else(|| dropped.to_owned(), ToString::to_string);
-            tracing::warn!(target: "quorate::dead_letter", last_10s, actor = self.0, why, "a cast of a pipelined method was not sent");
+            tracing::warn!(target: "quorate::dead_letter", last_10s, actor = self.0, why, "a cast that waited for the write of its turn was not sent");
         }
     }
 }

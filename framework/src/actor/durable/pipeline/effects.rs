@@ -2,15 +2,23 @@
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::pin::Pin;
+use std::time::Duration;
 
 use tokio::sync::oneshot;
+use tokio::time::timeout;
 
 use super::gate::{Dropped, HeldKind};
 use super::running;
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::CallError;
-use crate::header::panics;
+use crate::header::exit::log_failure;
+use crate::header::{HeaderRef, panics};
+use crate::runtime::erased::erased;
+
+/// The wait of a task for its turn after which the log names it. It is shorter than the default
+/// timeout of a call, so that the line is there when the first caller gives up.
+const LATE_AFTER: Duration = Duration::from_secs(4);
 
 /// Sends a cast at its first poll, or as soon as there is room.
 pub(crate) type Sending = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -46,8 +54,26 @@ pub(super) fn fail((effects, error): Dropped<GatedEffect>) {
 
 /// Returns the wait of a task that the caller is about to start. It is over at once, unless the
 /// caller is a pipelined method. After an error the task must do nothing.
-pub(crate) fn permission() -> impl Future<Output = Result<(), CallError>> + Send + 'static {
-    permission_as(HeldKind::Outcome)
+pub(crate) fn permission(
+    header: &HeaderRef,
+) -> impl Future<Output = Result<(), CallError>> + Send + use<> {
+    let held = running().map(|_| {
+        let (header, method) = (header.clone(), header.handling());
+        let mut granted = Box::pin(permission_as(HeldKind::Outcome));
+        erased(async move {
+            if let Ok(result) = timeout(LATE_AFTER, &mut granted).await {
+                return result;
+            }
+            log_failure!(&header, WARN, "a task has not begun, because it waits for the end and the write of the turn that spawned it; if that method waits for the task, it hangs for ever, and must await the work itself", method, waited = ?LATE_AFTER);
+            granted.await
+        })
+    });
+    async move {
+        match held {
+            Some(held) => held.await,
+            None => Ok(()),
+        }
+    }
 }
 
 /// As [`permission`], for a task that only sends one message.

@@ -2,9 +2,11 @@
 //!
 //! - `account`: the scripted actor. `model`: random scripts against a model of the rules.
 //! - `turns`: writes, undos and checkpoints. `hooks`: reminders and hooks. `starts`: `#[init]`.
+//! - `faults`: deliberate faults that these tests must find. `logs`: the lines for an operator.
 
 mod account;
 mod hooks;
+mod logs;
 mod model;
 mod starts;
 mod turns;
