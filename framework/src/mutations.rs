@@ -12,6 +12,22 @@ pub enum ActorMutation {
     UndoKeepsStaged,
     /// A checkpoint leaves the reminder that is served.
     CheckpointKeepsReminder,
+    /// The write of an autosaved turn leaves the reminder that is served.
+    TurnKeepsReminder,
+    /// A checkpoint does not mark its message as handled.
+    CheckpointKeepsMessage,
+    /// An autosaved actor writes a `Saving` as soon as it is awaited.
+    WritesAwaited,
+    /// A call releases the replies and tasks of its autosaved turn (G13).
+    CallReleasesReplies,
+    /// The wait for room in a full tail releases the reply of the turn that waits.
+    FullTailReleasesReply,
+    /// The first write of an autosaved actor lacks the changes of its `#[init]`.
+    OmitsStart,
+    /// An autosaved field keeps its value after `forget`.
+    ForgetKeepsField,
+    /// The `#[stopped]` of an autosaved actor saves after a failure too (G16).
+    SavesAfterFailure,
     /// A reminder is removed although the write of its autosaved turn has failed.
     EndsFailedReminder,
     /// A record also has the changes of later saves (T1).

@@ -1,18 +1,24 @@
-//! The player with an `#[autosaved]` field, and the rules of `docs/how-to/autosaved.md` as code.
+//! The player with an `#[autosaved]` field, and the rules of `docs/how-to/saved-state.md` as code.
 //!
 //! It takes the same scripts as the others, and reads them so:
 //!
-//! - `Plain` and `Fails` are checkpoints. `WithReply` stages an entry, and with `FailsWithReply`
-//!   the write at the end of the turn fails.
-//! - `is_pipelined` waits for the gate in the middle of the turn, as a call does.
+//! - Each turn also stages its count in a table, which must always agree with the field.
+//! - `Plain` and `Fails` are checkpoints. `WithReply` stages a large entry, which may have to wait
+//!   for room. So does `FailsWithReply`, whose write at the end of the turn then fails.
+//! - `is_pipelined` waits for the gate as a call does: in the middle of the turn, and after a port
+//!   has got its answer.
 
 use std::sync::atomic::Ordering::Relaxed;
 
+use quorate::Table;
 use quorate::prelude::*;
 
 use super::model::{Answer, End, Next, Promise, Reply, Save, Script, Way};
 use super::player::{Book, NOTES, Played, Plays, begin, end};
-use super::store::Connection;
+use super::store::{Connection, LARGE_BYTES};
+use crate::observer::violate;
+
+static COUNTS: Table<u32, u32> = Table::new("counts");
 
 #[actor]
 pub(super) struct AutosavedPlayer {
@@ -70,6 +76,7 @@ impl AutosavedPlayer {
             }
             _ => port.send(Ok(true)),
         }
+        wait_as_a_call(script, cx).await;
     }
 
     pub(super) fn echo(&self) -> Played {
@@ -97,29 +104,44 @@ impl AutosavedPlayer {
         cx.put(NOTES, "large", &vec![0; 4_200]).stage();
     }
 
-    pub(super) fn show(&self) -> (Book, bool) {
+    pub(super) async fn show(&self, cx: &mut Context<Self>) -> (Book, bool) {
+        if let Ok(counts) = cx.range(COUNTS, ..).collect().await
+            && Book::from_iter(counts) != self.book
+        {
+            violate("a turn is saved in part".to_owned());
+        }
         (self.book.clone(), self.is_fresh)
     }
 
     async fn steps(&mut self, script: Script, cx: &mut Context<Self>) -> Reply {
         let script = begin(&mut self.book, &self.store, script, cx).await;
-        if script.is_pipelined {
-            drop(cx.me().echo().cast_when_room().await);
+        let count = cx.put(COUNTS, &script.id, &self.book[&script.id]);
+        if script.id.is_multiple_of(3) {
+            drop(count.await);
+        } else {
+            count.stage();
         }
+        wait_as_a_call(script, cx).await;
         if script.loses_write() {
             self.store.own.fails_writes.store(true, Relaxed);
         }
         match script.save {
-            Save::None | Save::FailsWithReply => {}
+            Save::None => {}
             Save::Dropped => drop(cx.remove(NOTES, "large")),
             Save::Refused => cx.put(NOTES, &"long".repeat(200), &vec![]).stage(),
             Save::Plain | Save::Fails => drop(cx.save(&self.book).await),
-            Save::WithReply => cx
-                .put(NOTES, &script.id.to_string(), &vec![0; 20_000])
+            Save::WithReply | Save::FailsWithReply => cx
+                .put(NOTES, &script.id.to_string(), &vec![0; LARGE_BYTES])
                 .stage(),
         }
         end(script.end, cx).await;
         script.reply
+    }
+}
+
+async fn wait_as_a_call(script: Script, cx: &mut Context<AutosavedPlayer>) {
+    if script.is_pipelined {
+        drop(cx.me().echo().cast_when_room().await);
     }
 }
 

@@ -1,5 +1,5 @@
 //! A database of the user's own, whose reads and writes fail on request. The last load fences all
-//! other connections off.
+//! other connections off. Its records are small and its large rows are slow, so tails get full.
 
 use std::future::ready;
 use std::sync::Arc;
@@ -10,6 +10,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
 use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing};
+
+/// The size of an entry of which a record has room for only one.
+pub(super) const LARGE_BYTES: usize = 20_000;
 
 #[derive(Clone, Default)]
 pub(super) struct Connection {
@@ -65,6 +68,10 @@ impl StateStore for Connection {
         })
     }
 
+    fn bytes_max(&self) -> usize {
+        2 * LARGE_BYTES
+    }
+
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
         Some(Arc::new(self.clone()))
     }
@@ -76,7 +83,18 @@ impl RowStore for Connection {
     }
 
     fn write(&self, rows: Vec<(RowKey, Option<Bytes>)>) -> Storing<()> {
-        self.unless(false, |it| it.write(rows))
+        let is_large = rows
+            .iter()
+            .flat_map(|it| &it.1)
+            .any(|it| it.len() >= LARGE_BYTES);
+        let writing = self.unless(false, |it| it.write(rows));
+        Box::pin(async move {
+            let written = writing.await;
+            if is_large {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+            written
+        })
     }
 
     fn get(&self, keys: Vec<RowKey>) -> Storing<Vec<Option<Bytes>>> {

@@ -74,34 +74,26 @@ fn finds_a_failed_read_that_is_final() {
     );
 }
 
-#[test]
-#[ignore = "slow: .ci/run planted"]
-fn finds_an_undo_that_keeps_the_field() {
-    is_found(
-        ActorMutation::UndoKeepsField,
-        scripts::<AutosavedPlayer>,
-        "times",
-    );
+macro_rules! autosaved_faults {
+    ($($test:ident: $fault:ident, $reason:literal;)*) => {$(
+        #[test]
+        #[ignore = "slow: .ci/run planted"]
+        fn $test() {
+            is_found(ActorMutation::$fault, scripts::<AutosavedPlayer>, $reason);
+        }
+    )*};
 }
 
-#[test]
-#[ignore = "slow: .ci/run planted"]
-fn finds_a_checkpoint_that_leaves_its_reminder() {
-    is_found(
-        ActorMutation::CheckpointKeepsReminder,
-        scripts::<AutosavedPlayer>,
-        "times",
-    );
-}
-
-#[test]
-#[ignore = "slow: .ci/run planted"]
-fn finds_a_reminder_that_ends_without_its_write() {
-    is_found(
-        ActorMutation::EndsFailedReminder,
-        scripts::<AutosavedPlayer>,
-        "is lost",
-    );
+autosaved_faults! {
+    finds_a_turn_that_leaves_its_reminder: TurnKeepsReminder, "times";
+    finds_a_reminder_that_ends_without_its_write: EndsFailedReminder, "is lost";
+    finds_a_reply_that_leaves_at_a_full_tail: FullTailReleasesReply, "is lost";
+    finds_an_undo_that_keeps_the_field: UndoKeepsField, "times | in part";
+    finds_an_undo_that_keeps_staged_changes: UndoKeepsStaged, "in part | is lost";
+    finds_an_awaited_entry_that_is_written_alone: WritesAwaited, "in part | is lost";
+    finds_a_checkpoint_that_leaves_its_reminder: CheckpointKeepsReminder, "times";
+    finds_a_checkpoint_that_leaves_its_message: CheckpointKeepsMessage, "times";
+    finds_a_reply_that_leaves_at_a_call: CallReleasesReplies, "is lost";
 }
 
 struct Game<P> {

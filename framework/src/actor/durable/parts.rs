@@ -275,6 +275,7 @@ impl Durable {
             (take(&mut autosave.staged), autosave.has_unsaved_start);
         // The other changes may rest on the work of the `#[init]`.
         if has_unsaved_start
+            && !ActorMutation::OmitsStart.is_planted()
             && Change::last_state(&staged.changes).is_none()
             && (self.receipts().is_open() || !self.record().has_all(&staged.changes))
         {

@@ -222,11 +222,16 @@ impl Write {
             Ok([Change::State(state), ..]) => Some(state.clone()),
             _ => None,
         };
+        if state.is_none() && ActorMutation::WritesAwaited.is_planted() {
+            self.progress = Progress::Collecting(changes);
+            return Ok(());
+        }
         autosave.stage(changes)?;
         if let Some((state, durable)) = state.zip(cx.durable()) {
             let changes;
             (changes, self.entry_bytes) = durable.take_checkpoint(state);
             (self.progress, self.waits_for_reply) = (Progress::Collecting(Ok(changes)), false);
+            self.is_repeatable = ActorMutation::CheckpointKeepsMessage.is_planted();
         }
         Ok(())
     }

@@ -74,7 +74,9 @@ impl AnyContext<'_> {
             }
             (None, Some(refusal)) => self.refuse_turn(refusal),
             (None, None) => match self.stage_end(field, is_mut) {
-                Ok(()) if forgets => return field.load(system, None),
+                Ok(()) if forgets && !ActorMutation::ForgetKeepsField.is_planted() => {
+                    return field.load(system, None);
+                }
                 Ok(()) => return Ok(()),
                 Err(refusal) => self.refuse_turn(refusal),
             },
@@ -106,7 +108,8 @@ impl AnyContext<'_> {
         if state.is_some() || durable.staged().is_some_and(|it| !it.is_empty()) {
             (durable.turn_mut().facts.save).get_or_insert(LastSave::InFlight);
         }
-        let done = durable.end_of_reminder();
+        let done =
+            (durable.end_of_reminder()).filter(|_| !ActorMutation::TurnKeepsReminder.is_planted());
         if let Some(autosave) = durable.autosave() {
             autosave
                 .staged

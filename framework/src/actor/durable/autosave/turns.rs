@@ -16,6 +16,7 @@ use crate::header::exit::ExitReason;
 use crate::header::link::Info;
 use crate::header::monitor::Down;
 use crate::header::panics;
+use crate::mutations::ActorMutation;
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::{SaveError, StoredState};
 
@@ -82,7 +83,8 @@ pub(crate) fn stopped<'a, A: Actor>(
 ) -> PooledFuture<'a, ()> {
     let sound = cx.durable().and_then(|it| {
         let is_forgotten = matches!(it.field_origin(), FieldOrigin::Forgotten { .. });
-        (reason.is_expected() && !is_forgotten && !it.turn().facts.is_spoilt()).then_some(it)
+        let is_orderly = reason.is_expected() || ActorMutation::SavesAfterFailure.is_planted();
+        (is_orderly && !is_forgotten && !it.turn().facts.is_spoilt()).then_some(it)
     });
     if let Some(store) = sound.map(|it| Arc::clone(it.record().store())) {
         start_writer(cx, &store);

@@ -11,6 +11,7 @@ use crate::actor::context::Context;
 use crate::actor::request::reply::why_dropped;
 use crate::header::current;
 use crate::metrics;
+use crate::mutations::ActorMutation;
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::SaveError;
 
@@ -83,6 +84,9 @@ pub(crate) fn flush() -> Option<Flushing> {
 
 #[cold]
 fn join_and_wait(pipeline: Arc<Pipeline>) -> Flushing {
+    if ActorMutation::CallReleasesReplies.is_planted() {
+        pipeline.gate.lock().join();
+    }
     pipeline.gate.lock().join_before_call();
     wait_until_empty(pipeline)
 }

@@ -36,6 +36,7 @@ pub(crate) use self::writer::GateWriter;
 use self::writer::WriterTask;
 use crate::actor::request::CallError;
 use crate::id::ActorId;
+use crate::mutations::ActorMutation;
 use crate::runtime::lock::Mutex;
 use crate::storage::{SaveError, SaveGate, UnwrittenRecord};
 
@@ -155,6 +156,9 @@ impl SaveGate for Pipeline {
     }
 
     fn flush(self: Arc<Self>) -> Flushing {
+        if ActorMutation::FullTailReleasesReply.is_planted() {
+            self.gate.lock().join();
+        }
         self.gate.lock().join_saves();
         method::wait_until_empty(self)
     }

@@ -72,7 +72,7 @@ async fn a_hook_is_saved_or_undone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn stopped_saves_only_after_an_orderly_end() {
+pub(super) async fn stopped_saves_only_after_an_orderly_end() {
     for (end, cents) in [(Stop, 11), (Fail, 0), (Panic, 0)] {
         let bank = Bank::open().await;
         bank.account

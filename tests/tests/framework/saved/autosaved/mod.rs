@@ -5,6 +5,7 @@
 //! - `faults`: deliberate faults that these tests must find. `logs`: the lines for an operator.
 
 mod account;
+mod faults;
 mod hooks;
 mod logs;
 mod model;

@@ -149,7 +149,7 @@ fn outcome(answer: &Result<Result<u64, HandlerError>, CallError>) -> Option<Outc
 }
 
 #[tokio::test(start_paused = true)]
-async fn random_turns_do_what_the_manual_says() {
+pub(super) async fn random_turns_do_what_the_manual_says() {
     for seed in 0..40 {
         let (mut random, store) = (
             TestRng::from_seed(RngAlgorithm::ChaCha, &[seed; 32]),

@@ -61,7 +61,7 @@ async fn open(store: &ScriptedStore, fresh: u64, cleans: bool) -> (System, Actor
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_result_of_init_is_saved_with_the_first_other_change_and_not_before() {
+pub(super) async fn the_result_of_init_is_saved_with_the_first_other_change_and_not_before() {
     let store = ScriptedStore::default();
     let (system, room) = open(&store, 1, false).await;
     room.refuse().await.unwrap().unwrap_err();
