@@ -1,7 +1,16 @@
-//! Typed actors with OTP's supervision, and typed messages between nodes.
+//! Typed actors with OTP's supervision, state that saves itself, and messages between nodes.
 //!
-//! An annotation turns a struct and its methods into an actor. The methods of its [`ActorRef`] are
-//! its messages. All actors of a [`System`] are supervised: when one fails, it is restarted.
+//! These pages are the reference of the API. [The manual][manual] has a tutorial, the concepts and
+//! a [glossary]. The crate `quorate-regions` runs the same actors in a cluster that survives the
+//! loss of a region.
+//!
+//! [manual]: https://docs.rs/crate/quorate/latest/source/docs/README.md
+//! [glossary]: https://docs.rs/crate/quorate/latest/source/docs/reference/glossary.md
+//!
+//! # Actors
+//!
+//! [`#[actor]`](macro@actor) turns a struct and its methods into an actor, which handles one
+//! message at a time. A [`System`] runs it, and the methods of its [`ActorRef`] are its messages.
 //!
 //! ```
 //! use quorate::prelude::*;
@@ -38,25 +47,82 @@
 //! # }
 //! ```
 //!
+//! A method reaches its own actor through the [`Context`]. The module [`sending`] compares the ways
+//! to send a message, and [`background`] has the work that goes on beside an actor's methods.
+//!
 //! A timeout does not interrupt a method that blocks its thread: a caller that runs the method
 //! [inline](InlineCalls) waits for the reply. Declare such an actor `#[actor(inline_calls = off)]`.
 //!
-//! [The manual](https://docs.rs/crate/quorate/latest/source/docs/README.md) has a tutorial and
-//! explains the concepts. These pages are the reference of the API:
+//! # Supervision
 //!
-//! - [`supervision`]: how actors are restarted and stopped, with [the rules](supervision::rules) of
-//!   OTP that are kept
-//! - [`remote`]: actors on other nodes, with the [wire format](remote::wire_format)
-//! - [`registry`]: names and keys of actors
-//! - [`message`](mod@message): the types that can travel between nodes
-//! - [`glossary`]: the words of this project
+//! Every actor is supervised: when it fails, it is restarted, and its refs stay valid.
+//! [`#[supervisor]`](macro@supervisor) declares a tree of actors that start, restart and stop in
+//! order, by the rules of OTP. See [`supervision`] for the trees, and [`lifecycle`] for the start
+//! and the end of one actor.
+//!
+//! # State that saves itself
+//!
+//! Mark one field with `#[autosaved]`. It is loaded at each start, and each change of it is saved
+//! before the reply leaves:
+//!
+//! ```
+//! use quorate::durable::MemoryStore;
+//! use quorate::prelude::*;
+//!
+//! #[message]
+//! #[derive(Default)]
+//! pub struct Series {
+//!     last: u64,
+//! }
+//!
+//! #[actor]
+//! pub struct Tickets(#[autosaved] Series);
+//!
+//! #[actor]
+//! impl Tickets {
+//!     pub fn draw(&mut self) -> u64 {
+//!         self.0.last += 1;
+//!         self.0.last // is sent once the store has it
+//!     }
+//! }
+//!
+//! # #[tokio::main(flavor = "current_thread")]
+//! # async fn main() -> Result<(), quorate::Error> {
+//! let system = System::new("demo");
+//! let tickets = system.spawn(Tickets::spec().store(MemoryStore::default())).await?;
+//! assert_eq!(tickets.draw().await?, 1);
+//! # system.shutdown().await
+//! # }
+//! ```
+//!
+//! A [`FileStore`] keeps the state on this machine, and a cluster in a majority of its regions.
+//! Each run of a method is a transaction, which an `Err` or a panic undoes. The module [`durable`]
+//! introduces all that a method can add to this transaction:
+//!
+//! - **[Tables](Table)** hold ordered entries, for data that grows.
+//! - **[Durable messages](Context::send)** reach another actor of a cluster, also after a crash.
+//! - **[Effects](Effect)** do work outside of the program, such as a payment, at least once.
+//! - **[Reminders](Context::remind)** are messages to the actor itself that outlive its process.
+//! - **[Idempotent calls](Request::once)** change the state once, however often they are repeated.
+//!
+//! # Streams, pools and other nodes
+//!
+//! - [`streams`]: replies of many items, and subscriptions to the saved events of an actor
+//! - [`pools`]: a fixed number of workers, each lent to one caller at a time
+//! - [`registry`]: the names and keys by which actors find each other on one node
+//! - [`remote`]: actors on other nodes, without a cluster
+//! - [`message`](mod@message): the types that can travel between nodes and be saved
+//! - [`trace`]: traces that follow a request through actors and nodes
+//! - `testing`, with the feature `test-util`: tests in virtual time, and simulations
 //!
 //! # Guarantees
 //!
-//! - **Delivery:** each message arrives at most once, and in order for each pair of sender and
-//!   receiver. A call ends in a reply or an error by its deadline, unless an inline handler
-//!   blocks. Each [`CallError`] says whether the message may have been handled. A call with
-//!   [`once`](Request::once) may be repeated.
+//! - **Delivery:** each plain call or cast arrives at most once, and in order for each pair of
+//!   sender and receiver. A call ends in a reply or an error by its deadline, unless an inline
+//!   handler blocks. Each [`CallError`] says whether the message may have been handled.
+//! - **Repetition:** a call with [`once`](Request::once) repeats itself until its deadline. Durable
+//!   messages, reminders and effects are repeated until their outcome is saved. So their code may
+//!   run more than once.
 //! - **Refs:** an [`ActorRef`] names an actor, and not one incarnation, so it stays valid across
 //!   restarts. A caller that learns of an end and sends again reaches the next incarnation.
 //! - **Restarts:** two incarnations of an actor never overlap. The next one starts after the state
@@ -83,6 +149,9 @@
 //! Each module uses only those below it.
 //!
 //! ```text
+//! prelude, background, durable, lifecycle, pools, sending, streams
+//!                 public modules that only introduce and re-export the items of the others
+//! __private/      the support of the code that the macros generate
 //! host/           all that `quorate-regions` uses beyond the public API, with its contract
 //! testing/        tools for tests (feature `test-util`)
 //! system, error   the start and the shutdown of a system; the error that holds any other
@@ -93,9 +162,11 @@
 //! actor/          one actor with its type: Actor, ActorRef, Context, ChildSpec
 //!   request/        the sender's side: calls, casts, reply ports
 //!   cell/           the receiver's side: state, message loop, incarnations
+//!   durable/        its saved state, tables, durable messages, effects and reminders
 //! storage/        the saved data of one actor: records, entries, outbox, stores; knows no actor
 //! header/         one actor without its type: life, signals, monitors, links, deadlocks
 //! lease/          leases and fencing tokens of singletons
+//! admission/      which calls an overloaded node refuses, and the order of the others
 //! metrics, trace/ numbers for the program's recorder; traces through actors and nodes
 //! message/, id    archives and shapes of messages; ids
 //! checked_file    files of redb whose pages are checked at each read
@@ -132,26 +203,31 @@ extern crate self as quorate;
 pub mod __private;
 mod actor;
 mod admission;
+pub mod background;
 mod checked_file;
+pub mod durable;
 mod error;
-mod subscription;
-/// [Glossary][page], in the manual.
-///
-/// [page]: https://docs.rs/crate/quorate/latest/source/docs/reference/glossary.md
+/// Hidden, but released.
+#[doc(hidden)]
 pub mod glossary {}
 mod header;
 #[doc(hidden)]
 pub mod host;
 mod id;
 mod lease;
+pub mod lifecycle;
 pub mod message;
 mod metrics;
 mod mutations;
+pub mod pools;
 pub mod prelude;
 pub mod registry;
 pub mod remote;
 mod runtime;
+pub mod sending;
 mod storage;
+pub mod streams;
+mod subscription;
 pub mod supervision;
 mod system;
 #[cfg(feature = "test-util")]
@@ -162,48 +238,52 @@ mod world;
 
 pub use quorate_macros::{actor, message, supervisor};
 
-pub use crate::actor::context::{Attachment, Context, OnThread, TASKS_MAX, TooManyTasks};
-pub use crate::actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
-pub use crate::actor::durable::{
-    AnswerMethod, Effect, EffectAttempt, EffectError, EffectRun, Events, InvalidPosition, Position,
-    ReadError, Saving, Stateful, Table, TableCursor,
-};
+pub use crate::actor::Actor;
+pub use crate::actor::context::Context;
 pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::names::Name;
-pub use crate::actor::refs::raw_ref::RawRef;
 pub use crate::actor::refs::recipient::Recipient;
-pub use crate::actor::refs::redirect::Redirector;
 pub use crate::actor::request::reply::ReplyPort;
-pub use crate::actor::request::{
-    Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, HandlerError, Method,
-    Request,
-};
-pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start};
+pub use crate::actor::request::{CallError, CastError, HandlerError, Request};
+pub use crate::actor::start::spec::{ChildSpec, Spec};
 pub use crate::actor::start::start_error::StartError;
-pub use crate::actor::stream::{
-    ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender,
-};
-pub use crate::actor::system::{Starting, System};
-pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
+pub use crate::actor::system::System;
 pub use crate::error::Error;
-pub use crate::header::deadlock::WaitStep;
 pub use crate::header::exit::ExitReason;
-pub use crate::header::link::{ExitError, Info, LinkError};
-pub use crate::header::monitor::{Down, MonitorId};
-pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 pub use crate::id::{ActorId, NodeId};
-pub use crate::lease::{Lease, Validity};
-pub use crate::message::{Archive, Archived, Encodable, IntoArchived, Message};
-pub use crate::registry::Registry;
-pub use crate::runtime::inline::{InlineCalls, InlinePolicy};
-pub use crate::runtime::mailbox::MAILBOX_MAX;
-pub use crate::storage::{
-    ClockFuture, FileStore, GaveUp, MemoryStore, REMINDERS_MAX, SaveError, StateStore, StoredState,
-    Storing, TableKey, WallClock,
-};
-pub use crate::subscription::{Subscription, SubscriptionError};
-pub use crate::supervision::pool::{
-    POOL_WAITING_MAX, Pool, PoolError, PoolHandle, PoolStatus, PooledWorker,
-};
-pub use crate::supervision::tree::{MailboxLevel, Tree, TreeNode};
 pub use crate::system::SystemBuilder;
+
+// These items have their pages in the public modules. A new item needs no path here.
+/// Hidden, but released.
+#[doc(hidden)]
+pub use crate::{
+    actor::context::{Attachment, OnThread, TASKS_MAX, TooManyTasks},
+    actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall},
+    actor::durable::{
+        AnswerMethod, Effect, EffectAttempt, EffectError, EffectRun, Events, InvalidPosition,
+        Position, ReadError, Saving, Stateful, Table, TableCursor,
+    },
+    actor::refs::raw_ref::RawRef,
+    actor::refs::redirect::Redirector,
+    actor::request::{Call, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, Method},
+    actor::start::spec::{IntoStart, Start},
+    actor::stream::{ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender},
+    actor::system::Starting,
+    actor::{ActorHandle, ActorPolicy, Addressable},
+    header::deadlock::WaitStep,
+    header::link::{ExitError, Info, LinkError},
+    header::monitor::{Down, MonitorId},
+    header::policy::{Backoff, Policy, Restart, Shutdown},
+    lease::{Lease, Validity},
+    message::{Archive, Archived, Encodable, IntoArchived, Message},
+    registry::Registry,
+    runtime::inline::{InlineCalls, InlinePolicy},
+    runtime::mailbox::MAILBOX_MAX,
+    storage::{
+        ClockFuture, FileStore, GaveUp, MemoryStore, REMINDERS_MAX, SaveError, StateStore,
+        StoredState, Storing, TableKey, WallClock,
+    },
+    subscription::{Subscription, SubscriptionError},
+    supervision::pool::{POOL_WAITING_MAX, Pool, PoolError, PoolHandle, PoolStatus, PooledWorker},
+    supervision::tree::{MailboxLevel, Tree, TreeNode},
+};

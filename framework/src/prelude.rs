@@ -1,23 +1,18 @@
 //! The types that most programs with actors need: `use quorate::prelude::*;`.
 
+#[doc(no_inline)]
 pub use std::time::Duration;
 
+#[doc(no_inline)]
+pub use crate::{
+    Actor, ActorRef, CallError, CastError, ChildSpec, Context, ExitReason, Name, ReplyPort, System,
+    durable::SaveError,
+    lifecycle::{Down, Info, LinkError, MonitorId, Restart, Shutdown, Start},
+    message::{Archive, Archived, IntoArchived, Message},
+    pools::Pool,
+    registry::Registry,
+    supervision::{DynamicSupervisor, PartitionSupervisor, TaskSupervisor},
+};
+// The path `crate::message` would also import the module of that name.
+#[doc(no_inline)]
 pub use quorate_macros::{actor, message, supervisor};
-
-pub use crate::actor::Actor;
-pub use crate::actor::context::Context;
-pub use crate::actor::refs::actor_ref::ActorRef;
-pub use crate::actor::refs::names::Name;
-pub use crate::actor::request::reply::ReplyPort;
-pub use crate::actor::request::{CallError, CastError};
-pub use crate::actor::start::spec::{ChildSpec, Start};
-pub use crate::actor::system::System;
-pub use crate::header::exit::ExitReason;
-pub use crate::header::link::{Info, LinkError};
-pub use crate::header::monitor::{Down, MonitorId};
-pub use crate::header::policy::{Restart, Shutdown};
-pub use crate::message::{Archive, Archived, IntoArchived, Message};
-pub use crate::registry::Registry;
-pub use crate::storage::SaveError;
-pub use crate::supervision::pool::Pool;
-pub use crate::supervision::{DynamicSupervisor, PartitionSupervisor, TaskSupervisor};

@@ -1,5 +1,14 @@
-//! The annotations of the actor framework [quorate](https://docs.rs/quorate): [`macro@actor`],
-//! [`macro@supervisor`] and [`macro@message`]. Programs use them through the crate `quorate`.
+//! The annotations of the actor framework [quorate](https://docs.rs/quorate). Programs use them
+//! through that crate, as in `use quorate::prelude::*;`, and do not depend on this one.
+//!
+//! - [`#[actor]`](macro@actor) turns a struct and its methods into an actor. Its page also has the
+//!   attributes within an actor: hooks such as `#[init]`, and `#[autosaved]` for a field that
+//!   [saves itself](macro@actor#state-that-saves-itself).
+//! - [`#[supervisor]`](macro@supervisor) turns a struct into a supervisor, whose fields are its
+//!   children.
+//! - [`#[message]`](macro@message) lets a type travel between nodes, and be saved.
+//!
+//! # Implementation
 //!
 //! Each annotation is a pipeline: parse, build a model, validate, expand. On a mistake, everything
 //! that is still possible is generated. So the compiler shows one error, at the user's token, that

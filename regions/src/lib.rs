@@ -1,45 +1,92 @@
-//! The region-aware runtime of quorate: one instance of an actor in all regions, reachable wherever
-//! it runs.
+//! A cluster for the actors of [`quorate`], in which they and their state survive the loss of a
+//! region.
 //!
-//! A node [joins](ClusterBuilder::join) with a [`Config`] and the specs of its singletons. It finds
-//! the other nodes by DNS and forms a region with them; then the regions form a cluster. Each
-//! singleton runs on the node that holds its **lease**. A majority of the regions grants a lease,
-//! and a region grants by a majority of its own voters.
+//! These pages are the reference of the API. [The manual][manual] has a tutorial, the concepts, and
+//! guides for developers and operators.
+//!
+//! [manual]: https://docs.rs/crate/quorate/latest/source/docs/README.md
+//!
+//! # An actor that survives its region
+//!
+//! A node [joins](ClusterBuilder::join) with a [`Config`] and the specs of its actors. It finds the
+//! other nodes by DNS and forms a region with them; then the regions form a cluster. A
+//! **singleton** runs on the one node that holds its **lease**, and its `#[autosaved]` field is
+//! stored in the regions. When that node or its region is lost, the actor starts elsewhere from its
+//! saved state.
 //!
 //! ```no_run
-//! use quorate::prelude::*;
-//! use quorate_regions::{Cluster, Config};
+//! use quorate_regions::prelude::*;
 //!
-//! static BILLING: Name<Billing> = Name::new("billing");
+//! static TICKETS: Name<Tickets> = Name::new("tickets");
 //!
-//! /// Charges orders.
-//! #[actor]
+//! #[message]
 //! #[derive(Default)]
-//! pub struct Billing {
-//!     cents: u64,
+//! pub struct Series {
+//!     last: u64,
 //! }
 //!
 //! #[actor]
-//! impl Billing {
-//!     /// Charges an order and returns the sum that this instance has charged so far.
-//!     pub fn charge(&mut self, cents: u64) -> u64 {
-//!         self.cents += cents;
-//!         self.cents
+//! pub struct Tickets(#[autosaved] Series);
+//!
+//! #[actor]
+//! impl Tickets {
+//!     pub fn draw(&mut self) -> u64 {
+//!         self.0.last += 1;
+//!         self.0.last // is sent once a majority of the regions has it
 //!     }
 //! }
 //!
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let cluster = Cluster::builder(Config::load("regions.toml")?)
-//!     .singleton(BILLING, Billing::spec())
+//!     .singleton(TICKETS, Tickets::spec())
 //!     .join()
 //!     .await?;
-//! let billing = cluster.singleton(BILLING); // an ActorRef<Billing>, wherever the actor runs
-//! billing.charge(250).await?; // the ref follows when the actor moves
+//! let tickets = cluster.singleton(TICKETS); // an ActorRef<Tickets>, wherever the actor runs
+//! println!("ticket {}", tickets.draw().await?); // the ref follows when the actor moves
 //! cluster.leave().await?;
 //! # Ok(())
 //! # }
 //! ```
+//!
+//! # Kinds of actors
+//!
+//! [`ClusterBuilder`] registers the actors. The running [`Cluster`] returns their refs, as does
+//! [`InCluster`] inside of an actor. A program outside of the cluster uses a [`Client`].
+//!
+//! - A **[singleton](ClusterBuilder::singleton)** is one actor under a name.
+//! - **[Keyed actors](keyed)** are one actor for each key, such as a cart for each customer. A
+//!   message starts its actor, and the keys are spread over the nodes.
+//! - A **[`ClusterSupervisor`]** keeps its children running on some node, until they are stopped.
+//! - A **[`Group`]** reaches the actors that have joined it, on all nodes.
+//!
+//! # Saved data and work
+//!
+//! Singletons, keyed actors and supervised children need no store of their own. Each run of a
+//! method is a transaction, to which the method can add the parts of [`quorate::durable`]:
+//!
+//! - **[Tables](quorate::durable::Table)** hold ordered entries, for data that grows.
+//! - **[Durable messages](SendByName)** reach another actor, also after all nodes were down.
+//! - **[Effects](ClusterBuilder::effect)** do work outside of the program, at least once.
+//! - **[Reminders](quorate::Context::remind)** come at their time, wherever the actor then runs.
+//!
+//! An **[`Index`]** finds keyed actors by their saved state, and a
+//! [subscription](quorate::streams) follows the events of an actor across its moves. To keep data
+//! in a database of your own, see [`fencing`].
+//!
+//! # Running a cluster
+//!
+//! - [`config`] describes each key of `regions.toml`, and [`joining`] the failures of a start.
+//! - [`serving`] runs a server beside the actors, and stops both in order.
+//! - [`operating`] has the status and the events of the cluster, and moves singletons.
+//! - `testing`, with the feature `test-util`, runs a whole cluster inside of one test.
+//!
+//! A cluster can [begin with one region, and grow][regions]. Its saved data can be
+//! [backed up and restored][backup], and the records of keyed actors can be [in PostgreSQL][sql].
+//!
+//! [regions]: https://docs.rs/crate/quorate/latest/source/docs/operate/regions.md
+//! [backup]: https://docs.rs/crate/quorate/latest/source/docs/operate/backup.md
+//! [sql]: https://docs.rs/crate/quorate/latest/source/docs/operate/postgres.md
 //!
 //! # Guarantees
 //!
@@ -52,25 +99,10 @@
 //!   [`Fence`] refuses a late write, whatever the clocks do.
 //! - **A majority is enough**: of the regions for a global singleton, of one region's voters for a
 //!   regional one. There is no leader among the regions.
-//! - **A message that may have been delivered is never sent again**. A call waits for the next
-//!   holder, within its deadline, only while it is certain that no instance has handled it. Only a
-//!   call with [`once`](quorate::Request::once) repeats itself.
-//!
-//! A cluster can [begin with one region, and grow](docs::regions). Its saved data can be
-//! [backed up and restored][backup]. The only storage engine is openraft on redb.
-//!
-//! [backup]: https://docs.rs/crate/quorate/latest/source/docs/operate/backup.md
-//!
-//! # Where to read on
-//!
-//! [The manual](https://docs.rs/crate/quorate/latest/source/docs/README.md) has a tutorial, the
-//! concepts, and guides for developers and operators. These pages are the reference of the API:
-//!
-//! - [`ClusterBuilder`] registers actors and joins the cluster. [`Cluster`] is the running node.
-//! - [`KeyedActors`], [`ClusterSupervisor`] and [`Group`] reach many actors under one name.
-//! - [`InCluster`] finds all of these from inside an actor, and [`Client`] from another program.
-//! - [`config`] describes each key of `regions.toml`.
-//! - `testing`, with the feature `test-util`, runs a whole cluster inside of one test.
+//! - **A plain call or cast that may have been delivered is never sent again**. A call waits for
+//!   the next holder, within its deadline, only while it is certain that no instance has handled
+//!   it. Calls with [`once`](quorate::Request::once), durable messages, reminders and effects are
+//!   repeated, so their code may run more than once.
 //!
 //! # Layers
 //!
@@ -86,6 +118,7 @@
 //! config       regions.toml and the environment; reports all mistakes at once
 //! discovery    addresses of a region's nodes, from DNS or from a list
 //! os           clocks, random numbers, threads
+//! access       the roles of people and programs that are no nodes; the audit log
 //! formation    how a region's voters, and then the regions, become one cluster        pure
 //! replica      a region's replicated state: openraft on redb
 //! placement    which node tries for a singleton, and when                             pure
@@ -107,14 +140,16 @@
 //! ```
 //!
 //! *Pure* modules are state machines: they take the time and messages, and return commands. The
-//! other modules carry the commands out. Programs use [`config`] and the items below. Some of the
-//! other modules are public without documentation, so that programs for version 0.1 still compile.
+//! other modules carry the commands out. Some of them are public without documentation, so that
+//! programs for version 0.1 still compile. The modules [`fencing`], [`joining`], [`keyed`],
+//! [`operating`] and [`serving`] only introduce and re-export items of these layers.
 //!
 //! The manual follows [one lease][way] through these modules. Comments cite the rules of the
-//! [lease protocol](docs::lease_protocol) as `L1`, and those of the
-//! [record protocol](docs::record_protocol) as `K1`.
+//! [lease protocol][leases] as `L1`, and those of the [record protocol][records] as `K1`.
 //!
 //! [way]: https://docs.rs/crate/quorate/latest/source/docs/internals/way-of-a-lease.md
+//! [leases]: https://docs.rs/crate/quorate/latest/source/docs/internals/lease-protocol.md
+//! [records]: https://docs.rs/crate/quorate/latest/source/docs/internals/record-protocol.md
 //!
 //! # Architecture invariants
 //!
@@ -147,7 +182,10 @@ mod controller;
 pub mod controller;
 #[doc(hidden)]
 pub mod discovery;
+/// Hidden, but released.
+#[doc(hidden)]
 pub mod docs;
+pub mod fencing;
 #[doc(hidden)]
 pub mod format;
 #[doc(hidden)]
@@ -156,6 +194,8 @@ mod groups;
 mod hosting;
 #[doc(hidden)]
 pub mod id;
+pub mod joining;
+pub mod keyed;
 #[doc(hidden)]
 pub mod lease;
 #[cfg(not(feature = "mutations"))]
@@ -164,6 +204,7 @@ mod mutations;
 #[doc(hidden)]
 pub mod mutations;
 mod node;
+pub mod operating;
 mod os;
 mod persistence;
 #[doc(hidden)]
@@ -179,6 +220,7 @@ pub mod records;
 pub mod replica;
 mod report;
 mod rpc;
+pub mod serving;
 mod sharding;
 mod singleton;
 #[doc(hidden)]
@@ -188,29 +230,33 @@ mod terminal;
 #[cfg(feature = "test-util")]
 pub mod testing;
 
-pub use certificates::{CertificatesError, generate_secret};
 pub use config::Config;
-#[doc(inline)]
-pub use format::FormatVersion;
 pub use groups::{Group, GroupEvent, GroupEvents, GroupName};
 #[doc(hidden)]
 pub use id::GroupId;
-#[doc(inline)]
-pub use id::{ConfigVersion, Epoch, MemberName, RaftGroupId, RaftNode, ResourceId, Scope};
-#[doc(inline)]
-pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{
-    Client, ClientError, Cluster, ClusterBuilder, ClusterEvents, FindError, InCluster, InGroup,
-    InPlace, JoinError, MainError, SendByName, ServeError, Stopping, WorkGuard, guard,
+    Client, ClientError, Cluster, ClusterBuilder, FindError, InCluster, InGroup, InPlace,
+    MainError, SendByName, guard,
 };
-#[doc(inline)]
-pub use replica::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause};
-pub use report::{
-    ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX, MemberStatus,
-    Move, MoveCause, RegionStatus, SingletonStatus, Status,
+pub use sharding::{ClusterChild, ClusterSupervisor, StartChildError, StopChildError};
+
+// These items have their pages in the public modules. A new item needs no path here.
+/// Hidden, but released.
+#[doc(hidden)]
+pub use crate::{
+    certificates::{CertificatesError, generate_secret},
+    format::FormatVersion,
+    id::{ConfigVersion, Epoch, MemberName, RaftGroupId, RaftNode, ResourceId, Scope},
+    lease::{Fence, Fenced, TimingError, VoterRow},
+    node::{ClusterEvents, JoinError, ServeError, Stopping, WorkGuard},
+    replica::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause},
+    report::{
+        ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX,
+        MemberStatus, Move, MoveCause, RegionStatus, SingletonStatus, Status,
+    },
+    sharding::{
+        ForgetError, Index, IndexError, IndexQuery, IndexRow, KeyCursor, KeyedActors, Nearby,
+        ReadError,
+    },
+    singleton::Readiness,
 };
-pub use sharding::{
-    ClusterChild, ClusterSupervisor, ForgetError, Index, IndexError, IndexQuery, IndexRow,
-    KeyCursor, KeyedActors, Nearby, ReadError, StartChildError, StopChildError,
-};
-pub use singleton::Readiness;

@@ -1,13 +1,11 @@
 //! The names that most programs of a cluster need, with those of `quorate::prelude`:
 //! `use quorate_regions::prelude::*;`.
 
-pub use quorate::HandlerError;
-pub use quorate::prelude::*;
+#[doc(no_inline)]
+pub use quorate::{HandlerError, prelude::*};
 
-pub use crate::config::Config;
-pub use crate::groups::{Group, GroupName};
-pub use crate::node::{
-    Cluster, ClusterBuilder, InCluster, InGroup, InPlace, MainError, SendByName as _,
+#[doc(no_inline)]
+pub use crate::{
+    Cluster, ClusterBuilder, ClusterSupervisor, Config, Group, GroupName, InCluster, InGroup,
+    InPlace, MainError, SendByName as _, keyed::KeyedActors, serving::Readiness,
 };
-pub use crate::sharding::{ClusterSupervisor, KeyedActors};
-pub use crate::singleton::Readiness;

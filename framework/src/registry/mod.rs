@@ -11,7 +11,9 @@
 //! listener   bounded queues of events for those that watch a registry
 //! error      the errors of registering and updating
 //! ```
-//! The rules R34 to R37 of [supervision](crate::supervision::rules) are about the registry.
+//! The rules R34 to R37 of [supervision][rules] are about the registry.
+//!
+//! [rules]: https://docs.rs/crate/quorate/latest/source/docs/internals/supervision-rules.md
 
 mod error;
 mod listener;
@@ -30,6 +32,7 @@ use crate::actor::Actor;
 use crate::actor::cell::exit_hooks::IncarnationId;
 use crate::actor::context::Context;
 use crate::actor::refs::actor_ref::ActorRef;
+#[doc(no_inline)]
 pub use crate::actor::refs::names::Name;
 use crate::runtime::machine::parallelism;
 

@@ -28,8 +28,8 @@
 //!   the replies of a session. A `Down` arrives after the earlier casts to its recipient. Two open
 //!   sessions are not ordered with each other.
 //! - Each message arrives at most once. A call ends in a reply or an error by its deadline.
-//! - Buffers and tables are bounded; [`wire_format`] lists the bounds. A sender beyond a bound gets
-//!   an error.
+//! - Buffers and tables are bounded; the [wire format][wire] lists the bounds. A sender beyond a
+//!   bound gets an error.
 //! - Bytes of a peer are checked before they are used, and never cause a panic.
 //!
 //! # Full mailboxes
@@ -66,7 +66,7 @@
 //! encrypted: see `Tls`, `ListenOptions::tls` and `ConnectOptions::tls`. A [`PeerCheck`] decides
 //! which nodes may connect. A listener without certificates binds to a loopback address only.
 //!
-//! # Modules
+//! # Implementation
 //!
 //! ```text
 //! wire_format         the specification: bytes, and the rules of a session
@@ -81,8 +81,10 @@
 //! wire/               frames and hellos as bytes                                         (pure)
 //! ```
 //!
-//! The pure modules read no clock and no socket. They are public for tests and tools; programs need
-//! the listener and the peer only.
+//! The pure modules read no clock and no socket. Programs do not need them, so they have no pages
+//! here. The manual specifies the [wire format][wire].
+//!
+//! [wire]: https://docs.rs/crate/quorate/latest/source/docs/internals/wire-format.md
 
 pub(crate) mod by_key;
 mod connect;
@@ -95,6 +97,8 @@ pub(crate) mod refs;
 mod streams;
 mod transport;
 mod wire;
+/// Hidden, but released.
+#[doc(hidden)]
 pub mod wire_format;
 
 pub use self::connect::{ConnectError, ConnectOptions};
@@ -102,19 +106,25 @@ pub use self::driver::busy_poll::BUSY_POLL;
 pub use self::driver::open_session::{CLOSE_TIMEOUT, FLUSH_TIMEOUT};
 #[allow(deprecated)]
 pub use self::driver::reader::FULL_MAILBOX_TIMEOUT;
-pub use self::handshake::HelloError;
 pub use self::listener::{BindError, HANDSHAKES_MAX, ListenOptions, Listener, ServeError};
 pub use self::node_table::{NodeFinder, SESSIONS_MAX};
 pub use self::peer::{LOOKUP_TIMEOUT, LookupError, Peer};
-pub use self::protocol::session;
+pub use self::protocol::session::{CloseReason, Heartbeat};
 pub use self::refs::ActorAddress;
-pub use self::session::{CloseReason, Heartbeat};
 #[doc(hidden)]
 pub use self::transport::peer_check::SessionTerms;
 pub use self::transport::peer_check::{PeerCheck, PeerInfo};
 #[cfg(feature = "tls")]
 pub use self::transport::tls::{Pem, Tls, TlsError};
-pub use self::wire::{code, frame, handshake, incoming, outgoing};
+pub use self::wire::handshake::HelloError;
 pub use crate::header::ref_name::RefName;
-#[doc(inline)]
+
+/// Hidden, but released.
+#[doc(hidden)]
+pub use self::{
+    protocol::session,
+    wire::{code, frame, handshake, incoming, outgoing},
+};
+/// Hidden, but released.
+#[doc(hidden)]
 pub use crate::message::{fingerprint, shape};

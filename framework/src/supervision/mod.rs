@@ -88,8 +88,10 @@
 //!   rarely, with the number of such events.
 //! - Each incarnation runs in a `tracing` span named `actor`, with its path, type and id.
 //!
-//! [The manual][manual] compares these supervisors with those of OTP, Elixir, Akka and ractor.
+//! [The manual][manual] compares these supervisors with those of OTP, Elixir, Akka and ractor, and
+//! lists [the rules][rules] of OTP that are kept.
 //!
+//! [rules]: https://docs.rs/crate/quorate/latest/source/docs/internals/supervision-rules.md
 //! [manual]: https://docs.rs/crate/quorate/latest/source/docs/concepts/supervision.md
 //!
 //! # Implementation
@@ -131,9 +133,8 @@ mod tasks;
 pub(crate) mod tree;
 pub(crate) mod unclean_exits;
 
-/// [The rules of supervision][page], in the manual.
-///
-/// [page]: https://docs.rs/crate/quorate/latest/source/docs/internals/supervision-rules.md
+/// Hidden, but released.
+#[doc(hidden)]
 pub mod rules {}
 
 use std::time::Duration;

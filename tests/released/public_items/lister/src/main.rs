@@ -2,7 +2,7 @@
 //!
 //! The crate `public-api` finds and renders the items. This program shortens its list for review:
 //! types lose their modules, which may be private, and the members of a type appear only once.
-//! Items with `#[doc(hidden)]` are left out.
+//! Items with `#[doc(hidden)]` are left out, unless their doc comment is [`RELEASED`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -17,6 +17,9 @@ const IMPLIED_CRATES: [&str; 5] = ["alloc", "core", "std", "quorate", "quorate_r
 
 /// The traits of the standard library that a program for stable Rust cannot name.
 const UNSTABLE_TRAITS: [&str; 3] = ["Freeze", "StructuralPartialEq", "UnsafeUnpin"];
+
+/// The doc comment of a module or a re-export that has no page, but that programs may still use.
+const RELEASED: &str = "Hidden, but released.";
 
 /// The fields, variants, impls and methods of each item, by the id of that item.
 type Members<'a> = BTreeMap<u32, Vec<&'a PublicItem>>;
@@ -67,7 +70,10 @@ fn remove_hidden(index: &mut Map<String, Value>) {
     let attribute = json!({ "other": "#[doc(hidden)]" });
     let is_hidden = |item: &Value| {
         let attributes = item["attrs"].as_array();
-        attributes.is_some_and(|all| all.contains(&attribute))
+        let is_released = item["docs"]
+            .as_str()
+            .is_some_and(|it| it.starts_with(RELEASED));
+        attributes.is_some_and(|all| all.contains(&attribute)) && !is_released
     };
     let is_type = |item: &Value| item["inner"]["assoc_type"].is_object();
     let types = index.values().filter(|it| is_hidden(it) && is_type(it));
