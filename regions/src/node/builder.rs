@@ -106,6 +106,9 @@ impl ClusterBuilder {
     /// Adds a singleton that this node can run. The actor is started from `spec` when this node
     /// wins the lease; otherwise this node only calls it. The configuration file says in which
     /// regions `name` may run.
+    ///
+    /// The actor's `#[autosaved]` field is stored in the regions, so its spec needs no store. The
+    /// [first page](crate#an-actor-that-survives-its-region) has an example.
     pub fn singleton<A: Actor>(self, name: Name<A>, spec: ChildSpec<A>) -> Self {
         self.register(name, Some(spec))
     }
@@ -130,8 +133,9 @@ impl ClusterBuilder {
     /// that register them, and each actor is a singleton: there are never two of a key that act. An
     /// actor that fails is restarted, whatever the `restart` of its policy. It ends when it has
     /// been idle for 10 min, or for [`stop_after_idle`](ChildSpec::stop_after_idle). When a node
-    /// joins, leaves or is lost, some actors end and start on other nodes; what they have saved is
-    /// there again.
+    /// joins, leaves or is lost, some actors end and start on other nodes; their `#[autosaved]`
+    /// field and all else that they have saved is there again. [`keyed`](crate::keyed) has an
+    /// example.
     ///
     /// The section `[singletons.NAME]` of the configuration file says where they may run.
     pub fn keyed<A: Actor>(
@@ -227,7 +231,7 @@ impl ClusterBuilder {
     }
 
     /// Lets a [`supervisor`](Self::supervisor) run children whose arguments have an older type, as
-    /// `#[saved(from = Old)]` does for states. Repeat this for more than one old type.
+    /// `#[autosaved(from = Old)]` does for states. Repeat this for more than one old type.
     ///
     /// The saved arguments stay as they are, and `convert` runs each time that they are read. A
     /// child whose arguments no node can read does not run, and keeps its saved state. The manual

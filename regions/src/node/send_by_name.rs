@@ -8,12 +8,8 @@ use crate::sharding::RefNames;
 
 /// Gives a [`Saving`] methods that [send](Saving::send) to an actor by its name.
 ///
-/// `cx.save(..)` borrows the context, so the same chain cannot call `cx.keyed(..)`. For a child,
-/// or for `cx.me()` as an argument, take the ref before the save.
-///
-/// A regional name has an actor of each key in each region, and `send_to` means the one in the
-/// region where the sender happens to run. So a global actor names the region by `send_to_at`, and
-/// the log warns if it does not.
+/// An actor with an `#[autosaved]` field needs none of them, because it can take the receiver's ref
+/// from its context:
 ///
 /// ```
 /// use quorate_regions::prelude::*;
@@ -21,21 +17,28 @@ use crate::sharding::RefNames;
 /// static WALLETS: Name<Wallet> = Name::new("wallets");
 ///
 /// #[actor]
-/// pub struct Wallet(#[saved] i64);
+/// pub struct Wallet(#[autosaved] i64);
 ///
 /// #[actor]
 /// impl Wallet {
-///     pub async fn pay(&mut self, to: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
-///         self.0 -= 1;
-///         cx.save(&self.0).send_to(WALLETS, &to, |wallet| wallet.add(1)).await
+///     pub fn pay(&mut self, to: String, cents: i64, cx: &mut Context<Self>) {
+///         self.0 -= cents;
+///         cx.send(cx.keyed(WALLETS).get(&to).credit(cents)).stage();
 ///     }
 ///
-///     pub async fn add(&mut self, cents: i64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+///     pub fn credit(&mut self, cents: i64) {
 ///         self.0 += cents;
-///         cx.save(&self.0).await
 ///     }
 /// }
 /// ```
+///
+/// When an actor saves by hand, `cx.save(..)` borrows the context, so the same chain cannot call
+/// `cx.keyed(..)`. It writes `cx.save(&self.0).send_to(WALLETS, &to, |it| it.credit(cents))`
+/// instead. For a child, or for `cx.me()` as an argument, take the ref before the save.
+///
+/// A regional name has an actor of each key in each region, and `send_to` means the one in the
+/// region where the sender happens to run. So a global actor names the region by `send_to_at`, and
+/// the log warns if it does not.
 pub trait SendByName: sealed::IsSaving + Sized {
     /// Saves a durable message for the keyed actor with this name and key.
     #[must_use = "a state is saved by `.await`"]

@@ -13,14 +13,13 @@
 //! }
 //!
 //! #[actor]
-//! pub struct Tickets(#[saved] Series);
+//! pub struct Tickets(#[autosaved] Series);
 //!
 //! #[actor]
 //! impl Tickets {
-//!     pub async fn draw(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+//!     pub fn draw(&mut self) -> u64 {
 //!         self.0.last += 1;
-//!         cx.save(&self.0).await?;
-//!         Ok(self.0.last)
+//!         self.0.last
 //!     }
 //! }
 //!
@@ -30,11 +29,11 @@
 //! let cluster = TestCluster::start(&regions, |node| node.singleton(TICKETS, Tickets::spec()));
 //! let cluster = cluster.await?;
 //! let tickets = cluster.node("west", 0).singleton(TICKETS);
-//! assert_eq!(tickets.draw().await??, 1);
+//! assert_eq!(tickets.draw().await?, 1);
 //!
 //! cluster.node("east", 0).kill().await;
 //! cluster.settle().await?;
-//! assert_eq!(tickets.draw().await??, 2);
+//! assert_eq!(tickets.draw().await?, 2);
 //! # Ok(())
 //! # }
 //! ```

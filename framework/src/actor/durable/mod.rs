@@ -55,7 +55,7 @@ use crate::message::{DecodeError, Storable, shape};
 use crate::storage::{Change, SaveError, StoredState, StoredTypes, format};
 
 /// An actor that saves a part of its state, of the type `S`. `#[actor]` implements this when a
-/// field of the struct, or a parameter of `#[init]`, has `#[saved]`.
+/// field of the struct, or a parameter of `#[init]`, has `#[autosaved]` or `#[saved]`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` saves no state of this type",
     label = "this actor does not save that",
@@ -74,11 +74,40 @@ impl<A: Actor> Context<A> {
     /// Saves the state of this actor. When this returns `Ok`, the state outlives the actor: later
     /// instances start from this state or a later one.
     ///
+    /// # With an `#[autosaved]` field
+    ///
+    /// Such a field [saves itself](crate::durable) at the end of each turn, so most methods never
+    /// call this. `cx.save(&self.field).await` is a *checkpoint*: it writes the turn so far, waits
+    /// for the confirmation, and is never undone. Make one before a call or outside work that must
+    /// not act on an unsaved change. A checkpoint also marks the message as handled, so after a
+    /// crash or an `Err` the rest of the method never runs.
+    ///
+    /// # Saving by hand
+    ///
+    /// An actor with a `#[saved]` field calls this after each change:
+    ///
+    /// ```
+    /// # use quorate::prelude::*;
+    /// #[actor]
+    /// pub struct Tickets(#[saved] u64);
+    ///
+    /// #[actor]
+    /// impl Tickets {
+    ///     pub async fn draw(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    ///         self.0 += 1;
+    ///         cx.save(&self.0).await?;
+    ///         Ok(self.0)
+    ///     }
+    /// }
+    /// ```
+    ///
     /// Save before you answer: then a caller never hears of a change that is lost later.
     /// Reminders stay as they are, unless the methods of [`Saving`] change them.
     ///
     /// In a method with [`#[pipelined]`](macro@crate::actor#pipelined-methods), `Ok` comes at once
     /// and means that the save is accepted. The method's reply and messages wait for it instead.
+    ///
+    /// # Guarantees
     ///
     /// A singleton of `quorate-regions` saves in a majority of the regions, within a lease term.
     ///
@@ -105,6 +134,7 @@ impl<A: Actor> Context<A> {
     }
 
     /// Saves the state in the same write as the reply, so that a repeated call gets that reply.
+    /// This is for saving by hand: the turn of an `#[autosaved]` actor saves its reply by itself.
     ///
     /// In a call with a [key](crate::Request::once), this returns at once. The write begins when
     /// the method has returned, and the reply leaves after it. So the method must not tell others
@@ -126,6 +156,8 @@ impl<A: Actor> Context<A> {
     /// Deletes the saved state, all tables and all reminders. Otherwise like [`save`](Self::save).
     /// [Idempotency keys](crate::Request::once) stay for their time, and [durable
     /// messages](Saving::send) are still delivered.
+    ///
+    /// An actor with an `#[autosaved]` field writes `cx.forget().stage()`.
     ///
     /// # Errors
     /// As for [`save`](Self::save).

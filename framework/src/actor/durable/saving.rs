@@ -26,8 +26,11 @@ const NAME_BYTES_MAX: usize = 256;
 /// The most bytes of the entries and messages of one save.
 pub(super) const ENTRY_BYTES_MAX: usize = 256 << 10;
 
-/// The future of [`Context::save`] and [`Context::remind`]. Its methods add to the same write, so
-/// that all changes are saved or none.
+/// Changes of an actor's saved data, as [`Context::put`] and [`Context::remind`] return them. Its
+/// methods add to the same write, so that all changes are saved or none.
+///
+/// An actor with an `#[autosaved]` field ends the chain with [`stage`](Self::stage), which adds the
+/// changes to the write of its turn. An actor that [saves by hand](Context::save) awaits it.
 ///
 /// # Panics
 /// The methods panic once the future has been polled.

@@ -12,7 +12,8 @@ use crate::message::form::Form;
 use crate::storage::{EntryChange, Mark, SaveError, SavedMessage, UnsentMessage};
 
 impl<A: Actor> Context<A> {
-    /// Saves a message that must arrive, and leaves the state as it is. See [`Saving::send`].
+    /// Saves a message that must arrive, as in `cx.send(to.add(cents)).stage()`. [`Saving::send`]
+    /// has the guarantees and an example.
     pub fn send<M: Method>(&mut self, message: Request<'_, M>) -> Saving<'_, A> {
         Saving::new(self, Vec::new()).send(message)
     }
@@ -39,8 +40,8 @@ impl<A: Actor> Saving<'_, A> {
     ///
     /// - **It arrives**, also after this actor has ended, was forgotten, or all nodes were down.
     ///   This actor does not wait for that, so two actors may send to each other at once.
-    /// - **It changes the receiver's saved state once.** The first save of its method counts as the
-    ///   delivery. The method runs again if that write was lost, so its other effects may repeat.
+    /// - **It changes the receiver's saved state once.** The first write of its method counts as
+    ///   the delivery. The method runs again if that write was lost, so its other work may repeat.
     /// - **It keeps its order** among the durable messages of this actor to the same receiver.
     /// - **It is never dropped in silence.** If the method panics, returns `Err` or calls
     ///   [`fail`](Context::fail) before it saves, the message comes again. Later messages for that
@@ -58,22 +59,18 @@ impl<A: Actor> Saving<'_, A> {
     ///
     /// ```
     /// # use quorate::prelude::*;
-    /// # #[actor] pub struct Wallet { #[saved] cents: i64 }
+    /// #[actor]
+    /// pub struct Wallet(#[autosaved] i64);
+    ///
     /// #[actor]
     /// impl Wallet {
-    ///     pub async fn pay(
-    ///         &mut self,
-    ///         to: ActorRef<Wallet>,
-    ///         cents: i64,
-    ///         cx: &mut Context<Self>,
-    ///     ) -> Result<(), SaveError> {
-    ///         self.cents -= cents;
-    ///         cx.save(&self.cents).send(to.add(cents)).await
+    ///     pub fn pay(&mut self, to: ActorRef<Wallet>, cents: i64, cx: &mut Context<Self>) {
+    ///         self.0 -= cents;
+    ///         cx.send(to.add(cents)).stage();
     ///     }
     ///
-    ///     pub async fn add(&mut self, n: i64, cx: &mut Context<Self>) -> Result<(), SaveError> {
-    ///         self.cents += n;
-    ///         cx.save(&self.cents).await
+    ///     pub fn add(&mut self, cents: i64) {
+    ///         self.0 += cents;
     ///     }
     /// }
     /// ```

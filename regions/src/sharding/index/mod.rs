@@ -38,8 +38,8 @@ const NAME_BYTES_MAX: usize = 64;
 /// # Examples
 ///
 /// ```
+/// use quorate_regions::keyed::{Index, IndexError};
 /// use quorate_regions::prelude::*;
-/// use quorate_regions::{Index, IndexError};
 ///
 /// #[message]
 /// #[derive(Default)]
@@ -49,8 +49,7 @@ const NAME_BYTES_MAX: usize = 64;
 /// }
 ///
 /// #[actor]
-/// #[derive(Default)]
-/// pub struct Case(#[saved] Ticket);
+/// pub struct Case(#[autosaved] Ticket);
 ///
 /// #[actor]
 /// impl Case {}
@@ -96,7 +95,7 @@ impl<K: TableKey, V: Storable> Index<K, V> {
 
     /// Sets the version. Raise it when the function gives other rows for the same state, so that
     /// the index is filled anew. Another type of key or value has that effect by itself, and so has
-    /// a new `#[saved(from = OldState)]`.
+    /// a new `#[autosaved(from = OldState)]`.
     #[must_use]
     pub const fn version(mut self, version: u32) -> Self {
         self.version = version;

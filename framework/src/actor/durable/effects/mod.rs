@@ -41,7 +41,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A kind of work outside of the program, such as a payment, with the input `I` and the output `O`.
 ///
-/// An actor saves an effect in the same write as its state, by [`Saving::run`](crate::Saving::run).
+/// An actor saves an effect in the same write as its state, by [`cx.run`](crate::Context::run).
 /// The function that does the work is registered by [`System::effect`](crate::System::effect).
 ///
 /// - **It begins only when its write is confirmed**, and runs beside the actor.
@@ -57,36 +57,27 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 /// # Examples
 ///
 /// ```
+/// use quorate::durable::{Effect, GaveUp, MemoryStore};
 /// use quorate::prelude::*;
-/// use quorate::{Effect, GaveUp, MemoryStore};
 ///
 /// static PAY: Effect<u64, String> = Effect::new("pay").timeout(Duration::from_secs(5));
 ///
 /// #[actor]
-/// #[derive(Default)]
-/// pub struct Order {
-///     #[saved]
-///     stage: String,
-/// }
+/// pub struct Order(#[autosaved] String);
 ///
 /// #[actor]
 /// impl Order {
-///     pub async fn buy(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
-///         self.stage = "paying".to_owned();
-///         cx.save(&self.stage).run(PAY.with(cents).then(Self::paid)).await
+///     pub fn buy(&mut self, cents: u64, cx: &mut Context<Self>) {
+///         self.0 = "paying".to_owned();
+///         cx.run(PAY.with(cents).then(Self::paid)).stage();
 ///     }
 ///
-///     pub async fn paid(
-///         &mut self,
-///         receipt: Result<String, GaveUp>,
-///         cx: &mut Context<Self>,
-///     ) -> Result<(), SaveError> {
-///         self.stage = receipt.unwrap_or_else(|gave_up| gave_up.to_string());
-///         cx.save(&self.stage).await
+///     pub fn paid(&mut self, receipt: Result<String, GaveUp>) {
+///         self.0 = receipt.unwrap_or_else(|gave_up| gave_up.to_string());
 ///     }
 ///
-///     pub fn stage(&self) -> String {
-///         self.stage.clone()
+///     pub fn status(&self) -> String {
+///         self.0.clone()
 ///     }
 /// }
 ///
@@ -95,8 +86,8 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 /// let system = System::new("shop");
 /// system.effect(PAY, async |_attempt, cents| Ok(format!("paid {cents}")));
 /// let order = system.spawn(Order::spec().store(MemoryStore::default())).await?;
-/// order.buy(500).await??;
-/// while order.stage().await? != "paid 500" {
+/// order.buy(500).await?;
+/// while order.status().await? != "paid 500" {
 ///     tokio::task::yield_now().await;
 /// }
 /// # Ok(())

@@ -65,7 +65,7 @@ where
 }
 
 impl<I: Storable, O: Message> Effect<I, O> {
-    /// Returns one effect of this kind, for [`Saving::run`].
+    /// Returns one effect of this kind, for [`Context::run`].
     #[allow(
         clippy::needless_pass_by_value,
         reason = "an input is passed like an argument"
@@ -110,7 +110,8 @@ impl<A: Actor, O> EffectRun<A, O> {
 }
 
 impl<A: Actor> Context<A> {
-    /// Saves an effect, and leaves the state as it is. See [`Saving::run`].
+    /// Saves an [`Effect`], as in `cx.run(PAY.with(cents)).stage()`, and has it run once the write
+    /// is confirmed. [`Saving::run`] has the errors.
     pub fn run<O>(&mut self, effect: EffectRun<A, O>) -> Saving<'_, A> {
         Saving::new(self, Vec::new()).run(effect)
     }

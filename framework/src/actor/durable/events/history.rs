@@ -19,8 +19,9 @@ impl<A: Actor> Context<A> {
     ///
     /// The events are the values of `table`, whose keys count up by one from 1. `last` is the key
     /// of the newest event, or 0 if there has been none. Keep it in the saved state, and publish
-    /// with `cx.save(&state).put(table, &state.last, &event)`. Subscribers get an event as soon as
-    /// its save is confirmed, and never before.
+    /// with `cx.put(table, &state.last, &event).stage()`. An actor that saves by hand adds the
+    /// `put` to the save of its state. Subscribers get an event as soon as its write is confirmed,
+    /// and never before.
     ///
     /// To prune the history, remove its oldest entries.
     ///

@@ -49,11 +49,12 @@ impl<'a, M: Method> Request<'a, M> {
     ///
     /// - The actor saves the key in the same write as its state, and only then replies. It needs a
     ///   [store](crate::ChildSpec::store); the actors of a cluster have one.
-    /// - A repetition gets the first reply, and the method does not run. After a plain
-    ///   [`save`](crate::Context::save) it gets [`CallError::AlreadyHandled`]; use
-    ///   [`save_with_reply`](crate::Context::save_with_reply) or `#[pipelined]`. A reply that is an
-    ///   `Err` counts too, except for a [`HandlerError`](crate::HandlerError) with the status
-    ///   503 or 429 from a method that has saved nothing, and has sent only calls with a key.
+    /// - A repetition gets the first reply, and the method does not run. A reply that is an `Err`
+    ///   counts too, except for a [`HandlerError`](crate::HandlerError) with the status 503 or 429
+    ///   from a method that has saved nothing, and has sent only calls with a key.
+    /// - An `#[autosaved]` actor needs no code for this. One that saves by hand uses
+    ///   [`save_with_reply`](crate::Context::save_with_reply) or `#[pipelined]`: after a plain
+    ///   [`save`](crate::Context::save), a repetition gets [`CallError::AlreadyHandled`].
     /// - **Only the saved state changes once.** The method runs again if its write was lost, so its
     ///   other effects need keys of their own.
     /// - An actor keeps a key for 24 h, or as [its spec](crate::ChildSpec::keep_idempotency_keys)
@@ -69,27 +70,15 @@ impl<'a, M: Method> Request<'a, M> {
     /// # Examples
     ///
     /// ```
-    /// # use quorate::{MemoryStore, prelude::*};
-    /// #[message]
-    /// #[derive(Default)]
-    /// pub struct Balance {
-    ///     cents: u64,
-    /// }
-    ///
+    /// # use quorate::{durable::MemoryStore, prelude::*};
     /// #[actor]
-    /// pub struct Account(Balance);
+    /// pub struct Account(#[autosaved] u64);
     ///
     /// #[actor]
     /// impl Account {
-    ///     #[init]
-    ///     fn open(#[saved] saved: Option<Balance>) -> Self {
-    ///         Self(saved.unwrap_or_default())
-    ///     }
-    ///
-    ///     pub async fn pay(&mut self, n: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-    ///         self.0.cents += n;
-    ///         cx.save_with_reply(&self.0).await?;
-    ///         Ok(self.0.cents)
+    ///     pub fn pay(&mut self, cents: u64) -> u64 {
+    ///         self.0 += cents;
+    ///         self.0
     ///     }
     /// }
     ///
@@ -97,8 +86,8 @@ impl<'a, M: Method> Request<'a, M> {
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
     /// # let spec = Account::spec().store(MemoryStore::default());
     /// # let account = System::new("bank").spawn(spec).await?;
-    /// assert_eq!(account.pay(250).once("order-42").await??, 250);
-    /// assert_eq!(account.pay(250).once("order-42").await??, 250);
+    /// assert_eq!(account.pay(250).once("order-42").await?, 250);
+    /// assert_eq!(account.pay(250).once("order-42").await?, 250);
     /// # Ok(())
     /// # }
     /// ```

@@ -30,6 +30,8 @@ impl<A: Actor> Context<A> {
     /// Call this before an effect that Quorate cannot hold back, such as an HTTP request. The actor
     /// takes no message meanwhile; a task of [`spawn`](Self::spawn) waits without that cost.
     ///
+    /// This is for saving by hand. An `#[autosaved]` actor makes a [checkpoint](Self::save).
+    ///
     /// # Errors
     /// As for [`save`](Self::save).
     ///

@@ -46,13 +46,15 @@ pub(super) const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
 impl<A: Actor> Context<A> {
     /// Saves a message that this actor gets after a delay, even if it has ended or moved by then.
     ///
-    /// A reminder of the same name is replaced; others stay. [`Saving::remind`] sets one in the
-    /// same write as the state.
+    /// A reminder of the same name is replaced; others stay. With [`stage`](Saving::stage), it is
+    /// in the same write as the `#[autosaved]` field. An actor that saves by hand awaits it, or
+    /// adds it to a save by [`Saving::remind`].
     ///
-    /// - **At least once.** The reminder is removed when its handler has returned, or by
-    ///   [`Saving::done`]. If the handler panics, returns `Err`, or calls [`fail`](Self::fail)
-    ///   without a save, the reminder comes again: after 2 s, then twice as late each time, at most
-    ///   an hour apart, with jitter. A handler that takes its process down also comes later.
+    /// - **At least once.** The reminder is removed with the write of its handler's turn. An actor
+    ///   that saves by hand removes it when the handler has returned, or by [`Saving::done`]. If
+    ///   the handler panics, returns `Err`, or calls [`fail`](Self::fail) without a save, the
+    ///   reminder comes again: after 2 s, then twice as late each time, at most an hour apart, with
+    ///   jitter. A handler that takes its process down also comes later.
     /// - **Never early**, by the [clock of the store](crate::StateStore::clock). The reminders of
     ///   one actor come in the order of their times.
     /// - **Never dropped.** If a later program lacks the method or cannot read its arguments, the
@@ -74,16 +76,21 @@ impl<A: Actor> Context<A> {
     ///
     /// ```
     /// # use quorate::prelude::*;
-    /// # use std::time::Duration;
-    /// # #[actor] #[derive(Default)] pub struct Trial;
+    /// #[actor]
+    /// pub struct Trial {
+    ///     #[autosaved]
+    ///     is_active: bool,
+    /// }
+    ///
     /// #[actor]
     /// impl Trial {
-    ///     pub async fn begin(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-    ///         cx.remind("end", |me| me.end(), Duration::from_hours(24 * 30)).await
+    ///     pub fn begin(&mut self, cx: &mut Context<Self>) {
+    ///         self.is_active = true;
+    ///         cx.remind("end", |me| me.end(), Duration::from_hours(24 * 30)).stage();
     ///     }
     ///
     ///     pub fn end(&mut self) {
-    ///         println!("the trial is over");
+    ///         self.is_active = false;
     ///     }
     /// }
     /// ```
@@ -125,17 +132,22 @@ impl<A: Actor> Context<A> {
     ///
     /// ```
     /// # use quorate::prelude::*;
-    /// # #[actor] pub struct Account;
+    /// #[actor]
+    /// pub struct Account {
+    ///     #[autosaved]
+    ///     days: u64,
+    /// }
+    ///
     /// #[actor]
     /// impl Account {
     ///     #[init]
-    ///     async fn open(cx: &mut Context<Self>) -> Result<Self, SaveError> {
-    ///         cx.remind_every("report", Duration::from_hours(24), |me| me.report()).await?;
-    ///         Ok(Self)
+    ///     fn open(#[autosaved] days: u64, cx: &mut Context<Self>) -> Self {
+    ///         cx.remind_every("count", Duration::from_hours(24), |me| me.count()).stage();
+    ///         Self { days }
     ///     }
     ///
-    ///     pub fn report(&mut self) {
-    ///         println!("another day has passed");
+    ///     pub fn count(&mut self) {
+    ///         self.days += 1;
     ///     }
     /// }
     /// ```

@@ -42,24 +42,19 @@ const OLDER_MAX: usize = 4;
 /// # Examples
 ///
 /// ```
+/// use quorate::durable::{MemoryStore, ReadError, Table};
 /// use quorate::prelude::*;
-/// use quorate::{MemoryStore, ReadError, Table};
 ///
 /// static LINES: Table<u64, String> = Table::new("lines");
 ///
 /// #[actor]
-/// pub struct Room(u64);
+/// pub struct Room(#[autosaved] u64);
 ///
 /// #[actor]
 /// impl Room {
-///     #[init]
-///     fn open(#[saved] count: Option<u64>) -> Self {
-///         Self(count.unwrap_or(0))
-///     }
-///
-///     pub async fn say(&mut self, line: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+///     pub fn say(&mut self, line: String, cx: &mut Context<Self>) {
 ///         self.0 += 1;
-///         cx.save(&self.0).put(LINES, &self.0, &line).await
+///         cx.put(LINES, &self.0, &line).stage();
 ///     }
 ///
 ///     pub async fn last(&self, cx: &mut Context<Self>) -> Result<Vec<(u64, String)>, ReadError> {
@@ -71,7 +66,7 @@ const OLDER_MAX: usize = 4;
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// let system = System::new("chat");
 /// let room = system.spawn(Room::spec().store(MemoryStore::default())).await?;
-/// room.say("hello".to_owned()).await??;
+/// room.say("hello".to_owned()).await?;
 /// assert_eq!(room.last().await??, [(1, "hello".to_owned())]);
 /// # Ok(())
 /// # }
@@ -113,8 +108,8 @@ impl<K: TableKey, V: Storable> Table<K, V> {
         }
     }
 
-    /// Reads values that were saved as an `Old`, like `#[saved(from = Old)]` for a state. A value
-    /// stays as it is stored until it is put again.
+    /// Reads values that were saved as an `Old`, like `#[autosaved(from = Old)]` for a state. A
+    /// value stays as it is stored until it is put again.
     ///
     /// # Panics
     /// At the fifth such type.

@@ -12,8 +12,11 @@ use crate::storage::sealed::Encode;
 use crate::storage::{EntryChange, TableKey, millis};
 
 impl<A: Actor> Context<A> {
-    /// Saves an entry of a [`Table`], in place of one with the same key. The state stays as it is;
-    /// [`Saving::put`] saves both in one write.
+    /// Saves an entry of a [`Table`], in place of one with the same key.
+    ///
+    /// `cx.put(LINES, &key, &line).stage()` writes the entry with the `#[autosaved]` field, at the
+    /// end of the turn. An actor that saves by hand awaits it instead, which leaves the state as it
+    /// is; [`Saving::put`] saves both in one write.
     ///
     /// # Errors
     /// As for [`save`](Self::save). Nothing is written beyond the bounds of a [`Table`].
