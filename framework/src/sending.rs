@@ -18,11 +18,10 @@
 //! for each other in a circle, the error lists a [`WaitStep`] for each of them.
 //!
 //! `#[actor]` implements [`Method`], [`ActorHandle`] and [`Addressable`], so a program names these
-//! traits only in generic code. [`RawRef`] and [`Redirector`] serve libraries that build on refs.
+//! traits only in generic code. A [`Redirector`] serves libraries whose actors move.
 //!
 //! [manual]: https://docs.rs/crate/quorate/latest/source/docs/concepts/ways-to-send.md
 
-pub use crate::actor::refs::raw_ref::RawRef;
 pub use crate::actor::refs::redirect::Redirector;
 pub use crate::actor::request::{Call, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, Method};
 pub use crate::actor::{ActorHandle, Addressable};

@@ -56,7 +56,7 @@ pub trait Validity: Send + Sync + 'static {
 /// use std::sync::Arc;
 /// use std::sync::atomic::{AtomicBool, Ordering};
 ///
-/// use quorate::{Lease, Validity};
+/// use quorate::durable::{Lease, Validity};
 ///
 /// /// Valid until it is revoked.
 /// struct Revocable(AtomicBool);

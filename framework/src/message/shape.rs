@@ -3,7 +3,9 @@
 //!
 //! Both are FNV-1a hashes of 64 bits, computed at compile time. They guard against two versions of
 //! a program, not against forgery: bodies are validated in any case. The values are part of the
-//! [wire format](crate::remote::wire_format): never change how they are computed.
+//! [wire format]: never change how they are computed.
+//!
+//! [wire format]: https://docs.rs/crate/quorate/latest/source/docs/internals/wire-format.md
 
 const OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
 const PRIME: u64 = 0x0000_0100_0000_01b3;

@@ -71,7 +71,6 @@ pub struct Entry<A: Actor, V> {
 ///
 /// ```
 /// use quorate::prelude::*;
-/// use quorate::Registry;
 ///
 /// /// The cart of one user.
 /// #[actor]

@@ -70,8 +70,10 @@ section! {
         form: bool = { boolean, default true, example false },
         /// The highest epoch of a lost cluster that this one replaces, or any higher number. All
         /// epochs of this cluster are higher, so that fences admit it. An epoch from before a
-        /// change of the regions is too low; the page [`regions`](crate::docs::regions) says where
-        /// to find a safe value. Used only while the cluster forms.
+        /// change of the regions is too low; the page on [regions] says where to find a safe value.
+        /// Used only while the cluster forms.
+        ///
+        /// [regions]: https://docs.rs/crate/quorate/latest/source/docs/operate/regions.md
         epochs_after: Option<Epoch> = { epoch, optional, example 1099511627776 },
         /// The loss that the cluster must survive, `"node"` or `"region"`. A file that does not
         /// allow it is refused, and the [status](crate::Status::problems) says when the running
@@ -122,8 +124,11 @@ section! {
 }
 
 section! {
-    /// `[timings]`. The letters are those of the [lease protocol](crate::docs::lease_protocol).
-    /// Scheduling delays would dominate a timing below its range.
+    /// `[timings]`. The letters are those of the [lease protocol][lease-protocol]. Scheduling
+    /// delays would dominate a timing below its range.
+    ///
+    /// [lease-protocol]:
+    /// https://docs.rs/crate/quorate/latest/source/docs/internals/lease-protocol.md
     pub struct Timings from TimingKeys in "[timings]" {
         /// `D`: how long a grant lasts. Fail-over takes about `D` and two rounds of messages.
         ///
@@ -268,8 +273,11 @@ section! {
         },
         /// Id of a Raft group of this region whose disks are lost for good. Nodes that still have a
         /// replica of it discard it when they start. The region forms a new group, which takes the
-        /// place of the lost one ([`L28`](crate::docs::lease_protocol)). An id that is not in use
-        /// any more has no effect.
+        /// place of the lost one ([`L28`][lease-protocol]). An id that is not in use any more has
+        /// no effect.
+        ///
+        /// [lease-protocol]:
+        /// https://docs.rs/crate/quorate/latest/source/docs/internals/lease-protocol.md
         lost_group: Option<RaftGroupId> = {
             group, optional, example "0f3c5a7e9b1d2f4a6c8e0b2d4f6a8c1e"
         },
@@ -320,7 +328,9 @@ methods! {
 section! {
     /// `[singletons.NAME]`. Its key `store` is in [`StoresConfig`](super::StoresConfig), and
     /// `failback_after` in [`Config::failback_after`](super::Config::failback_after). The page
-    /// [`distance`](crate::docs::distance) describes `places` and `unplaced`.
+    /// on [distance] describes `places` and `unplaced`.
+    ///
+    /// [distance]: https://docs.rs/crate/quorate/latest/source/docs/how-to/distance.md
     pub struct SingletonConfig from SingletonKeys {
         /// The scope. The one that the regions have agreed on first stays in force. A node with
         /// another one in its file does not run the singleton (L20).

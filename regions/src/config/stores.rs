@@ -16,7 +16,9 @@ use super::schema::{PostgresConfig, SingletonKeys};
 use super::words::{Failback, StoreKind};
 use crate::id::{AttachedText, Attachment, PlaceName, RegionName, ResourceName};
 
-/// The stores of keyed actors and cluster supervisors; see [`postgres`](crate::docs::postgres).
+/// The stores of keyed actors and cluster supervisors; see [the manual][postgres].
+///
+/// [postgres]: https://docs.rs/crate/quorate/latest/source/docs/operate/postgres.md
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StoresConfig {

@@ -50,7 +50,9 @@ impl<A: Actor> GroupName<A> {
 /// All actors on all nodes whose specs have one [group](crate::InGroup::group), as far as this node
 /// knows them. [`Cluster::group`](crate::Cluster::group) returns it.
 ///
-/// The page [`groups`](crate::docs::groups) has an example, and says how right the view is.
+/// The page on [groups] has an example, and says how right the view is.
+///
+/// [groups]: https://docs.rs/crate/quorate/latest/source/docs/how-to/groups.md
 pub struct Group<A>(Arc<GroupView>, PhantomData<fn() -> A>);
 
 /// A group without the type of its actors.

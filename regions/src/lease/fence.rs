@@ -15,7 +15,7 @@ use crate::id::Epoch;
 /// # Examples
 ///
 /// ```
-/// use quorate_regions::{Epoch, Fence};
+/// use quorate_regions::fencing::{Epoch, Fence};
 ///
 /// let mut fence = Fence::default();
 /// assert!(fence.admit(Epoch(7)).is_ok());

@@ -82,8 +82,10 @@ static WILL: OnceLock<PathBuf> = OnceLock::new();
 /// and fail-over takes the lease term. The same holds for the loss of the machine.
 ///
 /// A signal that was ignored at the start, as SIGHUP under `nohup`, is ignored by the child too.
-/// The guides for [systemd](crate::docs::systemd) and [Kubernetes](crate::docs::kubernetes) say
-/// what a second process needs there.
+/// The guides for [systemd] and [Kubernetes] say what a second process needs there.
+///
+/// [systemd]: https://docs.rs/crate/quorate/latest/source/docs/operate/systemd.md
+/// [kubernetes]: https://docs.rs/crate/quorate/latest/source/docs/operate/kubernetes.md
 ///
 /// Messages of the dead process may still arrive afterwards. As always, only a fence protects a
 /// store from that.

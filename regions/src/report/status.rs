@@ -52,9 +52,8 @@ pub struct RegionStatus {
     pub region: RegionName,
     /// Its voters, as their leader saw them last.
     pub voters: Vec<VoterRow>,
-    /// The size of all saved states that the region has, in bytes. At most
-    /// [`STATES_BYTES_MAX`](crate::lease::STATES_BYTES_MAX), which is 64 MiB: then saves fail. At
-    /// 80 % of that, the region's leader warns in its log.
+    /// The size of all saved states that the region has, in bytes. At most 64 MiB: then saves fail.
+    /// At 80 % of that, the region's leader warns in its log.
     pub saved_bytes: u64,
     /// Whether it has answered this node within a lease term, in which it is asked four times.
     pub answers: bool,

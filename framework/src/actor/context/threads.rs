@@ -66,7 +66,7 @@ impl<A: Actor> Context<A> {
     /// use std::fs::File;
     /// use std::io::{self, Write};
     ///
-    /// use quorate::OnThread;
+    /// use quorate::background::OnThread;
     /// use quorate::prelude::*;
     ///
     /// #[actor]

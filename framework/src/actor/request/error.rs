@@ -78,17 +78,16 @@ pub enum CallError {
     /// caller, the message was not sent or not handled. With that of the called actor, the message
     /// may have been handled, and the reply was dropped.
     LeaseExpired,
-    /// The arguments take more than [`ARCHIVE_BYTES_MAX`](crate::remote::frame::ARCHIVE_BYTES_MAX)
-    /// bytes (8 MiB less 64), the most that one message carries to another node. Not sent.
+    /// The arguments take more than 8 MiB less 64 bytes, the most that one message carries to
+    /// another node. Not sent.
     TooLong {
         /// The length in bytes at which archiving stopped. The whole archive has at least as many.
         length: usize,
         /// The most that is allowed, in bytes.
         length_max: usize,
     },
-    /// The reply takes more than [`ARCHIVE_BYTES_MAX`](crate::remote::frame::ARCHIVE_BYTES_MAX)
-    /// bytes (8 MiB less 64), the most that one message carries to another node. Handled; the reply
-    /// is lost.
+    /// The reply takes more than 8 MiB less 64 bytes, the most that one message carries to
+    /// another node. Handled; the reply is lost.
     ReplyTooLong {
         /// The length in bytes at which archiving stopped. The whole archive has at least as many.
         length: usize,
@@ -305,8 +304,8 @@ pub enum CastError<T /* if not `Sync`, write `.map_err(quorate::Error::from)?` *
     NodeDown(T),
     /// The sender's lease has expired.
     LeaseExpired(T),
-    /// The arguments take more than [`ARCHIVE_BYTES_MAX`](crate::remote::frame::ARCHIVE_BYTES_MAX)
-    /// bytes (8 MiB less 64), the most that one message carries to another node.
+    /// The arguments take more than 8 MiB less 64 bytes, the most that one message carries to
+    /// another node.
     TooLong {
         /// The message that was not sent.
         message: T,

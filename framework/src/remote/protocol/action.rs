@@ -18,7 +18,10 @@ const LAST_CALL: &str = "; last call read: ";
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CloseReason {
-    /// The peer said goodbye, with a code of [`code::goodbye`].
+    /// The peer said goodbye. The value has its reason as a text in the field `detail`, and as a
+    /// number of the [wire format][wire] in the field `code`.
+    ///
+    /// [wire]: https://docs.rs/crate/quorate/latest/source/docs/internals/wire-format.md
     Goodbye(Outcome),
     /// The connection ended or failed without a goodbye.
     Disconnected,

@@ -15,7 +15,9 @@ impl Cluster {
     /// [leaves](Self::leave). A second signal ends the process without waiting for that. A program
     /// with a server uses [`serve`](Self::serve).
     ///
-    /// The node also leaves when its region was [removed](crate::docs::regions) from the cluster.
+    /// The node also leaves when its region was [removed][regions] from the cluster.
+    ///
+    /// [regions]: https://docs.rs/crate/quorate/latest/source/docs/operate/regions.md
     ///
     /// # Errors
     ///

@@ -11,7 +11,9 @@ use tokio::sync::watch;
 ///
 /// [`Cluster::stopping`](crate::Cluster::stopping) returns one before the server exists. Give a
 /// clone to each stream or socket that stays open, and end that when the clone completes. The page
-/// [`service`](crate::docs::service) has an example.
+/// on an [HTTP service][service] has an example.
+///
+/// [service]: https://docs.rs/crate/quorate/latest/source/docs/how-to/service.md
 ///
 /// # Cancel safety
 ///

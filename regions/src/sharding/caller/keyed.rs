@@ -85,8 +85,10 @@ impl<A: Actor> KeyedActors<A> {
         self
     }
 
-    /// Returns the actors of this name in one [place](crate::docs::distance). It costs about as
-    /// much as a clone, and sends nothing.
+    /// Returns the actors of this name in one [place][distance]. It costs about as much as a clone,
+    /// and sends nothing.
+    ///
+    /// [distance]: https://docs.rs/crate/quorate/latest/source/docs/how-to/distance.md
     ///
     /// The place is a part of an actor's address: `at("eu").get("ann")` and `at("us").get("ann")`
     /// are two actors. The places are the entries of `places` in `[singletons.NAME]`, or the home
