@@ -33,7 +33,7 @@ pub type Words = ReplyStream<Result<String, String>>;
 
 #[actor]
 pub struct Room {
-    #[saved]
+    #[autosaved]
     history: History,
     /// The last heartbeat of each user. After a move, the next heartbeats fill this again.
     seen: BTreeMap<String, Instant>,
@@ -43,29 +43,24 @@ pub struct Room {
 #[actor]
 impl Room {
     /// Saves a line, which also publishes it, and returns its number.
-    #[pipelined]
-    pub async fn say(&mut self, line: Line, cx: &mut Context<Self>) -> Result<u64, HandlerError> {
+    pub fn say(&mut self, line: Line, cx: &mut Context<Self>) -> Result<u64, HandlerError> {
         self.count_send(&line.user)?;
         self.history.last += 1;
-        let number = self.history.last;
-        cx.save(&self.history).put(LINES, &number, &line).await?;
-        Ok(number)
+        cx.put(LINES, &self.history.last, &line).stage();
+        Ok(self.history.last)
     }
 
     /// Serves the subscriptions.
-    #[pipelined]
     pub async fn lines(&self, after: Position, cx: &mut Context<Self>) -> Events<Line> {
         cx.events(LINES, after, self.history.last).await
     }
 
     /// Returns the 20 lines before a number, newest first.
-    #[pipelined]
     pub async fn before(&self, number: u64, cx: &mut Context<Self>) -> Result<Page, ReadError> {
         cx.range(LINES, ..number).rev().limit(20).collect().await
     }
 
     /// Notes that a user is present, and returns all who are.
-    #[pipelined]
     pub fn heartbeat(&mut self, user: &str) -> Vec<String> {
         self.seen.insert(user.to_owned(), Instant::now());
         self.seen.retain(|_, seen| seen.elapsed() < 3 * HEARTBEAT);
@@ -73,7 +68,6 @@ impl Room {
     }
 
     /// Streams the assistant's answer to the caller, while the room serves other calls.
-    #[pipelined]
     pub fn ask(&mut self, question: Line, cx: &mut Context<Self>) -> Result<Words, HandlerError> {
         let Line { user, text } = question;
         self.count_send(&user)?;
