@@ -1,12 +1,12 @@
 //! The cart of each customer: keyed actors with reminders, a table, durable sends and effects.
 
-use quorate::{EffectRun, GaveUp, ReadError, Saving, Table};
+use quorate::{GaveUp, ReadError, Table};
 use quorate_regions::Index;
 use quorate_regions::prelude::*;
 use serde::Serialize;
 
 use crate::TIMEOUT;
-use crate::invoices::{INVOICES, Invoices};
+use crate::invoices::INVOICES;
 use crate::provider::{STEP, Step};
 
 pub static CARTS: Name<Cart> = Name::new("carts");
@@ -56,26 +56,12 @@ pub enum Stage {
 }
 
 #[actor]
-pub struct Cart {
-    customer: String,
-    #[saved]
-    contents: Contents,
-    invoices: ActorRef<Invoices>,
-}
+pub struct Cart(#[autosaved] Contents);
 
 #[actor]
 impl Cart {
-    #[init]
-    fn open(customer: String, #[saved] contents: Contents, cx: &mut Context<Self>) -> Self {
-        Self {
-            customer,
-            contents,
-            invoices: cx.singleton(INVOICES),
-        }
-    }
-
     pub fn contents(&self) -> Contents {
-        self.contents.clone()
+        self.0.clone()
     }
 
     /// Returns an order that has moved to the archive.
@@ -88,79 +74,59 @@ impl Cart {
     }
 
     /// Adds an item, and returns the number of items.
-    pub async fn add(&mut self, item: String, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-        self.contents.items.push(item);
-        cx.save_with_reply(&self.contents)
-            .remind("abandon", |me| me.abandon(), ABANDONED_AFTER)
-            .await?;
-        Ok(self.contents.items.len() as u64)
+    pub fn add(&mut self, item: String, cx: &mut Context<Self>) -> u64 {
+        self.0.items.push(item);
+        cx.remind("abandon", |me| me.abandon(), ABANDONED_AFTER)
+            .stage();
+        self.0.items.len() as u64
     }
 
     /// Orders all items. Returns the number of the order, from 0; `None` for an empty cart.
-    pub async fn check_out(
-        &mut self,
-        request: Option<String>,
-        cx: &mut Context<Self>,
-    ) -> Result<Option<u64>, SaveError> {
-        if self.contents.items.is_empty() {
-            return Ok(None);
+    pub fn check_out(&mut self, request: Option<String>, cx: &mut Context<Self>) -> Option<u64> {
+        if self.0.items.is_empty() {
+            return None;
         }
-        let order = self.contents.archived.unwrap_or(0) + self.contents.orders.len() as u64;
-        let items = std::mem::take(&mut self.contents.items);
-        self.contents.orders.push(Order {
-            items,
+        let number = self.0.archived.unwrap_or(0) + self.0.orders.len() as u64;
+        let order = Order {
+            items: std::mem::take(&mut self.0.items),
             invoice: None,
             stage: Some(Stage::Paying),
             request,
-        });
+        };
         // Both are in the same write as the order, so no order stays unbilled or unpaid.
-        let payment = self.next_step(order, cx);
-        let bill = self.invoices.bill(cx.me(), order);
-        payment
-            .into_iter()
-            .fold(cx.save_with_reply(&self.contents), Saving::run)
-            .send(bill)
-            .cancel_reminder("abandon")
-            .await?;
-        Ok(Some(order))
+        order.run_step(number, cx);
+        let invoices = cx.singleton(INVOICES);
+        cx.send(invoices.bill(cx.me(), number)).stage();
+        cx.cancel_reminder("abandon").stage();
+        self.0.orders.push(order);
+        Some(number)
     }
 
-    pub(crate) async fn billed(
-        &mut self,
-        order: u64,
-        invoice: u64,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(crate) fn billed(&mut self, order: u64, invoice: u64, cx: &mut Context<Self>) {
         // The cart may have been deleted since.
-        if let Some(order) = self.contents.order(order) {
+        if let Some(order) = self.0.order(order) {
             order.invoice = Some(invoice);
         }
-        self.save(cx).await
+        self.archive_old_orders(cx);
     }
 
     /// Takes the provider's answer, and asks for the next step.
-    pub(crate) async fn answered(
-        &mut self,
-        answer: Result<(u64, bool), GaveUp>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(crate) fn answered(&mut self, answer: Result<(u64, bool), GaveUp>, cx: &mut Context<Self>) {
         // Only an operator gives a step up. Its order then stays among the open ones.
-        let Ok((number, has_agreed)) = answer else {
-            return Ok(());
-        };
-        let Some(order) = self.contents.order(number) else {
-            return Ok(());
-        };
-        order.stage = Some(match (order.stage, has_agreed) {
-            (Some(Stage::Paying), true) => Stage::Shipping,
-            (Some(Stage::Paying), false) => Stage::Declined,
-            (Some(Stage::Shipping), true) => Stage::Shipped,
-            (Some(Stage::Shipping), false) => Stage::Refunding,
-            (Some(Stage::Refunding), true) => Stage::Refunded,
-            _ => return Ok(()),
-        });
-        let next = self.next_step(number, cx);
-        next.into_iter().fold(self.save(cx), Saving::run).await
+        if let Ok((number, has_agreed)) = answer
+            && let Some(order) = self.0.order(number)
+        {
+            order.stage = Some(match (order.stage, has_agreed) {
+                (Some(Stage::Paying), true) => Stage::Shipping,
+                (Some(Stage::Paying), false) => Stage::Declined,
+                (Some(Stage::Shipping), true) => Stage::Shipped,
+                (Some(Stage::Shipping), false) => Stage::Refunding,
+                (Some(Stage::Refunding), true) => Stage::Refunded,
+                _ => return,
+            });
+            order.run_step(number, cx);
+            self.archive_old_orders(cx);
+        }
     }
 
     /// Serves the reminders by which an earlier version billed. A new service does not need this.
@@ -169,61 +135,26 @@ impl Cart {
         order: u64,
         cx: &mut Context<Self>,
     ) -> Result<(), HandlerError> {
-        let key = self.name_of(order, cx);
-        let number = self.invoices.number().once(key).timeout(TIMEOUT).await??;
-        Ok(self.billed(order, number, cx).await?)
+        let (invoices, key) = (cx.singleton(INVOICES), name_of(order, cx));
+        let number = invoices.number().once(key).timeout(TIMEOUT).await??;
+        self.billed(order, number, cx);
+        Ok(())
     }
 
-    pub(crate) async fn abandon(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        self.contents.items.clear();
-        cx.save(&self.contents).done().await
-    }
-}
-
-impl Cart {
-    /// Saves the cart, and moves old orders that are done to the archive.
-    fn save<'c>(&mut self, cx: &'c mut Context<Self>) -> Saving<'c, Self> {
-        let (first, orders) = (
-            self.contents.archived.unwrap_or(0),
-            &mut self.contents.orders,
-        );
-        let old = orders
-            .iter()
-            .rev()
-            .skip(RECENT_ORDERS)
-            .rev()
-            .take(RECENT_ORDERS);
-        let count = old
-            .take_while(|it| it.invoice.is_some() && it.step().is_none())
-            .count();
-        let done: Vec<_> = (first..).zip(orders.drain(..count)).collect();
-        self.contents.archived = Some(first + count as u64).filter(|it| *it > 0);
-        let saving = cx.save(&self.contents);
-        done.iter().fold(saving, |all, (number, order)| {
-            all.put(ARCHIVE, number, order)
-        })
+    pub(crate) fn abandon(&mut self) {
+        self.0.items.clear();
     }
 
-    fn next_step(
-        &mut self,
-        order: u64,
-        cx: &Context<Self>,
-    ) -> Option<EffectRun<Self, (u64, bool)>> {
-        let (name, it) = (self.name_of(order, cx), self.contents.order(order)?);
-        let (path, items) = (it.step()?.to_owned(), it.items.clone());
-        // After a restore, the number of an order may come again, with the same request or another.
-        let key = format!("{path} {name} {}", it.request.as_deref().unwrap_or("-"));
-        Some(
-            STEP.with(Step { order, path, items })
-                .key(key)
-                .then(Self::answered),
-        )
-    }
-
-    fn name_of(&self, order: u64, cx: &Context<Self>) -> String {
-        // Customers of two places may have the same name.
-        let place = cx.place().map(|it| format!("@{it}")).unwrap_or_default();
-        format!("{}/{order}{place}", self.customer)
+    /// Moves old orders that are done to the archive, a few at a time to keep the write small.
+    fn archive_old_orders(&mut self, cx: &mut Context<Self>) {
+        let old = self.0.orders.len().saturating_sub(RECENT_ORDERS);
+        let oldest = self.0.orders.iter().take(old.min(RECENT_ORDERS));
+        let done = oldest.take_while(|it| it.invoice.is_some() && it.step().is_none());
+        for order in self.0.orders.drain(..done.count()) {
+            let number = self.0.archived.unwrap_or(0);
+            cx.put(ARCHIVE, &number, &order).stage();
+            self.0.archived = Some(number + 1);
+        }
     }
 }
 
@@ -242,6 +173,16 @@ impl Contents {
 }
 
 impl Order {
+    /// Stages the effect for the step that an open order waits for.
+    fn run_step(&self, order: u64, cx: &mut Context<Cart>) {
+        let Some(path) = self.step() else { return };
+        let (name, path, items) = (name_of(order, cx), path.to_owned(), self.items.clone());
+        // After a restore, the number of an order may come again, with the same request or another.
+        let key = format!("{path} {name} {}", self.request.as_deref().unwrap_or("-"));
+        let step = STEP.with(Step { order, path, items }).key(key);
+        cx.run(step.then(Cart::answered)).stage();
+    }
+
     /// Returns the provider's path for the step that an open order waits for.
     fn step(&self) -> Option<&'static str> {
         match self.stage? {
@@ -251,4 +192,10 @@ impl Order {
             Stage::Shipped | Stage::Refunded | Stage::Declined => None,
         }
     }
+}
+
+fn name_of(order: u64, cx: &Context<Cart>) -> String {
+    // Customers of two places may have the same name.
+    let place = cx.place().map(|it| format!("@{it}")).unwrap_or_default();
+    format!("{}/{order}{place}", cx.key().expect("a cart has a key"))
 }

@@ -62,7 +62,7 @@ async fn add(shop: State<System>, path: Path<CartPath>, Json(item): Json<String>
     price.ok_or(HandlerError::new(404, "no such product"))?;
     let cart = cart_of(&shop, &path)?;
     let count = cart.add(item).once(format!("item {}", path.id));
-    Ok(Json(count.timeout(TIMEOUT).await??))
+    Ok(Json(count.timeout(TIMEOUT).await?))
 }
 
 async fn check_out(shop: State<System>, path: Path<CartPath>) -> Answer<u64> {
@@ -78,7 +78,7 @@ async fn check_out(shop: State<System>, path: Path<CartPath>) -> Answer<u64> {
     let order = cart
         .check_out(Some(path.id.clone()))
         .once(format!("order {}", path.id));
-    let order = order.timeout(TIMEOUT).await??;
+    let order = order.timeout(TIMEOUT).await?;
     let order = order.ok_or(HandlerError::new(409, "the cart is empty"))?;
     Ok(Json(order))
 }

@@ -21,37 +21,31 @@ pub struct Progress {
 #[actor(restart = transient)]
 pub struct Importer {
     prices: Prices,
-    #[saved(from = u64)]
+    #[autosaved(from = u64)]
     progress: Progress,
 }
 
 #[actor]
 impl Importer {
     #[init]
-    fn open(prices: Prices, #[saved] progress: Progress, cx: &mut Context<Self>) -> Self {
+    fn open(prices: Prices, #[autosaved] progress: Progress, cx: &mut Context<Self>) -> Self {
         cx.go_on();
         Self { prices, progress }
     }
 
     #[continued]
     async fn work(&mut self, cx: &mut Context<Self>) {
-        if let Err(error) = self.import_next(cx).await {
-            cx.fail(error);
-        }
-    }
-
-    async fn import_next(&mut self, cx: &mut Context<Self>) -> Result<(), HandlerError> {
         let Some((name, cents)) = self.prices.get(self.progress.imported as usize) else {
-            cx.stop();
-            return Ok(());
+            return cx.stop();
         };
         // Setting a price twice does no harm, so this call needs no key.
         let product = cx.keyed(PRODUCTS).get(name);
-        product.set_price(*cents).timeout(TIMEOUT).await??;
-        self.progress.imported += 1;
-        cx.save(&self.progress).await?;
+        match product.set_price(*cents).timeout(TIMEOUT).await {
+            Ok(Ok(())) => self.progress.imported += 1,
+            Ok(Err(error)) => return cx.fail(error),
+            Err(error) => return cx.fail(error),
+        }
         cx.go_on();
-        Ok(())
     }
 }
 

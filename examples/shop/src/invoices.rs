@@ -15,27 +15,20 @@ pub struct Series {
 
 /// Numbers the invoices of all customers.
 #[actor]
-pub struct Invoices(#[saved(from = u64)] Series);
+pub struct Invoices(#[autosaved(from = u64)] Series);
 
 #[actor]
 impl Invoices {
     /// Sends a cart the number for one of its orders. Orders that come together share a write.
-    #[pipelined]
-    pub async fn bill(
-        &mut self,
-        cart: ActorRef<Cart>,
-        order: u64,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn bill(&mut self, cart: ActorRef<Cart>, order: u64, cx: &mut Context<Self>) {
         self.0.last += 1;
-        cx.save(&self.0).send(cart.billed(order, self.0.last)).await
+        cx.send(cart.billed(order, self.0.last)).stage();
     }
 
     /// Returns the next number to a cart of an earlier version. A new service does not need this.
-    #[pipelined]
-    pub async fn number(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    /// The reply keeps its type, because a repeated call must be able to read its saved reply.
+    pub fn number(&mut self) -> Result<u64, SaveError> {
         self.0.last += 1;
-        cx.save(&self.0).await?;
         Ok(self.0.last)
     }
 }

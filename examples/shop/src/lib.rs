@@ -22,7 +22,7 @@ pub const TIMEOUT: Duration = Duration::from_secs(20);
 /// Registers the actors, for `main` and for the tests.
 pub fn actors(node: ClusterBuilder, provider: Provider) -> ClusterBuilder {
     node.schemas(include_str!("../quorate.schema"))
-        .keyed(CARTS, |customer| Cart::spec(customer.to_owned()))
+        .keyed(CARTS, |_customer| Cart::spec())
         .index(CARTS, OPEN_ORDERS, Contents::open_orders)
         .effect(STEP, async move |attempt, step| {
             provider.ask(attempt, step).await

@@ -16,7 +16,7 @@ pub struct Product(Option<u32>);
 
 #[actor]
 impl Product {
-    /// A price has no default, so it is no `#[saved]` field.
+    /// A price has no default, which an `#[autosaved]` field needs, so it is saved by hand.
     #[init]
     fn open(#[saved(from = u32)] saved: Option<Price>) -> Self {
         Self(saved.map(|it| it.cents))

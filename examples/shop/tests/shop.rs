@@ -30,8 +30,8 @@ async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> 
     let cluster = start(Provider::stand_in(Ledger::default()).await?).await?;
     for region in ["east", "west"] {
         let cart = cluster.node(region, 0).keyed(CARTS).at("east").get("ann");
-        let items = cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
-        let order = cart.check_out(None).once("b").timeout(PATIENCE).await??;
+        let items = cart.add("tea".into()).once("a").timeout(PATIENCE).await?;
+        let order = cart.check_out(None).once("b").timeout(PATIENCE).await?;
         assert_eq!((items, order), (1, Some(0)));
         cluster.kill("east").await;
     }
@@ -50,11 +50,8 @@ async fn an_order_is_open_while_the_provider_is_away_and_is_refunded_if_it_canno
     let cluster = start(Provider::at("no provider".to_owned())).await?;
     let carts = cluster.node("south", 0).keyed(CARTS).at("east");
     let cart = carts.get("ann");
-    cart.add("glass".into())
-        .once("a")
-        .timeout(PATIENCE)
-        .await??;
-    cart.check_out(None).once("b").timeout(PATIENCE).await??;
+    cart.add("glass".into()).once("a").timeout(PATIENCE).await?;
+    cart.check_out(None).once("b").timeout(PATIENCE).await?;
     let are_open = async |stages: &[Stage]| {
         let rows = carts.index(OPEN_ORDERS).await;
         rows.is_ok_and(|rows| rows.iter().map(|it| &it.value).eq(stages))

@@ -44,12 +44,12 @@ fn each_order_is_billed_paid_and_shipped_once_under_all_faults() {
                 let add = async || {
                     let cart = cart(customer).await;
                     let added = cart.add("tea".into()).once(format!("item {order}"));
-                    added.await == Ok(Ok(1))
+                    added.await == Ok(1)
                 };
                 let check_out = async || {
                     let cart = cart(customer).await;
                     let ordered = cart.check_out(None).once(format!("order {order}"));
-                    ordered.await == Ok(Ok(Some(order)))
+                    ordered.await == Ok(Some(order))
                 };
                 cluster.until(add).await?;
                 cluster.until(check_out).await?;
@@ -93,9 +93,9 @@ fn old_orders_move_to_the_archive_with_their_invoices() {
         let cart = cluster.node("east", 0).keyed(CARTS).get("eve");
         for order in 0..25 {
             let added = cart.add(format!("tea {order}")).once(format!("a{order}"));
-            added.timeout(PATIENCE).await??;
+            added.timeout(PATIENCE).await?;
             let ordered = cart.check_out(None).once(format!("b{order}"));
-            assert_eq!(ordered.timeout(PATIENCE).await??, Some(order));
+            assert_eq!(ordered.timeout(PATIENCE).await?, Some(order));
         }
         let is_done =
             async || matches!(cart.archived(4).await, Ok(Ok(Some(it))) if it.invoice == Some(5));
@@ -108,7 +108,7 @@ fn an_abandoned_cart_is_emptied() {
     Simulation::new().replays(0).run(async || {
         let cluster = start(Ledger::default()).await?;
         let cart = cluster.node("east", 0).keyed(CARTS).get("bob");
-        cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
+        cart.add("tea".into()).once("a").timeout(PATIENCE).await?;
         cluster.pass(2 * ABANDONED_AFTER).await;
         let is_done = async || cart.contents().await.is_ok_and(|it| it.items.is_empty());
         Ok(cluster.until(is_done).await?)
