@@ -63,9 +63,6 @@ mod reminders {}
 #[doc = include_str!("../../docs/how-to/sockets.md")]
 mod sockets {}
 
-#[doc = include_str!("../../docs/how-to/autosaved.md")]
-mod autosaved {}
-
 #[doc = include_str!("../../docs/how-to/streams.md")]
 mod streams {}
 
@@ -80,6 +77,9 @@ mod durable_sends {}
 
 #[doc = include_str!("../../docs/how-to/saved-state.md")]
 mod saved_state {}
+
+#[doc = include_str!("../../docs/how-to/save-by-hand.md")]
+mod save_by_hand {}
 
 #[doc = include_str!("../../docs/how-to/service.md")]
 mod service {}
