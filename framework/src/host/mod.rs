@@ -119,8 +119,7 @@ pub use crate::runtime::lock::{Mutex, RwLock};
 pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work, trim_heap};
 pub use crate::runtime::private_files::{create_private_dirs, private_file};
 
-// The texts of errors, and warnings.
-pub use self::work::is_first_warning;
+// The texts of errors.
 pub use crate::runtime::private_text::PrivateText;
 
 // Deliberate faults.

@@ -145,11 +145,6 @@ pub async fn pause_ended(system: &System, pause: CourierPause) {
     pause.ended(system.courier_pauses()).await;
 }
 
-/// Returns true once for each topic and name in a system, so that the log has a warning once.
-pub fn is_first_warning(system: &System, topic: &'static str, name: &'static str) -> bool {
-    system.repetitions().is_first_warning([topic, "", name])
-}
-
 /// Lets the courier of a record's outbox send at once, if it runs in this system.
 pub fn retry_unsent(system: &System, record: &StoredState) {
     system.courier_pauses().retries.request(record);

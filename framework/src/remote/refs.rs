@@ -28,6 +28,7 @@ use crate::actor::request::guard::UntrustedSender;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
 use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
+use crate::header::current;
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, RefName, SEPARATOR};
 use crate::id::NodeId;
@@ -286,12 +287,9 @@ impl RefName {
         Some(cx.cell().header.named()?.name.parts().0)
     }
 
-    /// Returns the name that was [given](Self::give_to) to a ref, without the key.
-    pub fn of_ref<A: Actor>(actor: &ActorRef<A>) -> Option<&str> {
-        match &ActorRef::raw(actor).to {
-            To::Redirected(target) => Some(target.name.get()?.parts().0),
-            To::Local(_) | To::Remote(_) => None,
-        }
+    /// Calls `read` with the name of the actor that runs on this thread, without the key.
+    pub fn of_running<R>(read: impl FnOnce(&str) -> R) -> Option<R> {
+        Some(read(current::get()?.header().named()?.name.parts().0))
     }
 }
 

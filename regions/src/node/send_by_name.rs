@@ -1,10 +1,8 @@
 //! [`SendByName`]: durable sends to registered names, in a chain that has borrowed the context.
 
-use quorate::host::{RefName, is_first_warning};
-use quorate::{Actor, ActorRef, Method, Name, Request, Saving, System};
+use quorate::{Actor, ActorRef, Method, Name, Request, Saving};
 
 use super::InCluster as _;
-use crate::sharding::RefNames;
 
 /// Gives a [`Saving`] methods that [send](Saving::send) to an actor by its name.
 ///
@@ -86,11 +84,6 @@ impl<A: Actor> SendByName for Saving<'_, A> {
         message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
     ) -> Self {
         let receiver = self.system().keyed(name).get(key);
-        let names = (
-            RefName::without_key(self.context()),
-            RefName::of_ref(&receiver),
-        );
-        check_region(self.system(), name.as_str(), names);
         self.send(message(&receiver))
     }
 
@@ -121,27 +114,7 @@ impl<A: Actor> SendByName for Saving<'_, A> {
         message: impl FnOnce(&ActorRef<B>) -> Request<'_, M>,
     ) -> Self {
         let receiver = self.system().singleton(name);
-        let names = (
-            RefName::without_key(self.context()),
-            RefName::of_ref(&receiver),
-        );
-        check_region(self.system(), name.as_str(), names);
         self.send(message(&receiver))
-    }
-}
-
-/// Warns once for each name if a global sender has left the region of its receiver to chance.
-fn check_region(system: &System, name: &'static str, refs: (Option<&str>, Option<&str>)) {
-    if let (Some(sender), Some(receiver)) = refs
-        && let (None, Some(region)) = (RefNames::region_in(sender), RefNames::region_in(receiver))
-        && is_first_warning(system, "send_to", name)
-    {
-        tracing::warn!(
-            sender,
-            name,
-            region,
-            "a global actor has sent to a regional name without naming a region, so the receiver depends on where the sender runs; use `send_to_at` or `send_to_singleton_at`"
-        );
     }
 }
 

@@ -59,7 +59,7 @@ use crate::storage::{Change, SaveError, StoredState, StoredTypes, format};
 #[diagnostic::on_unimplemented(
     message = "`{Self}` saves no state of this type",
     label = "this actor does not save that",
-    note = "give its struct the field `#[saved] state: State`, and save a `&State`"
+    note = "give its struct the field `#[autosaved] state: State` or `#[saved] state: State`, and save a `&State`"
 )]
 pub trait Stateful<S: Storable>: Actor {
     /// Reads a state that was saved with an earlier type. `None` if its type is not known.

@@ -75,12 +75,6 @@ impl<'c, A: Actor> Saving<'c, A> {
         self.cx.system()
     }
 
-    /// Returns the context that this borrows.
-    #[doc(hidden)]
-    pub fn context(&self) -> &Context<A> {
-        self.cx
-    }
-
     pub(super) fn stage_now(mut self) {
         let cx = &mut self.cx.any();
         let changes = self.write.take_changes();

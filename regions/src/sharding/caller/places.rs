@@ -4,8 +4,10 @@
 //! differ may fail a call, but never send one address to two shards.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
-use quorate::host::Mutex;
+use quorate::host::{Mutex, RefName};
 
 use crate::config::{Config, SingletonScope};
 use crate::id::{NameError, PlaceName, RegionName, ResourceId, ResourceName, Scope, ShardName};
@@ -100,6 +102,7 @@ pub(crate) struct Places<T> {
     /// A name has few places, so a search of this list is faster than a hash.
     placed: Vec<(PlaceName, T)>,
     own: Option<PlaceName>,
+    has_warned: AtomicBool,
 }
 
 impl<T: Clone> Places<T> {
@@ -139,6 +142,7 @@ impl<T: Clone> Places<T> {
             unplaced,
             placed,
             own: ranks.into_iter().min().map(|(_, place)| place),
+            has_warned: AtomicBool::new(false),
         })
     }
 
@@ -155,11 +159,27 @@ impl<T: Clone> Places<T> {
 
     /// Returns the value of a place that was [found](Self::find), or the value without a place.
     pub(crate) fn get(&self, place: Option<usize>) -> Result<&T, String> {
+        if place.is_none() && self.scope == SingletonScope::Regional {
+            self.check_user_is_regional();
+        }
         let placed = place.map(|index| &self.placed[index].1);
         placed.or(self.unplaced.as_ref()).ok_or_else(|| {
             let (name, places) = (self.name, self.names().collect::<Vec<_>>().join(", "));
             format!("{name} has the places {places}; choose one with `at`, or add `unplaced = true` to [singletons.{name}]")
         })
+    }
+
+    /// Warns once if a global actor leaves the region of this regional name to chance.
+    fn check_user_is_regional(&self) {
+        RefName::of_running(|sender| {
+            if RefNames::region_in(sender).is_none() && !self.has_warned.swap(true, Relaxed) {
+                tracing::warn!(
+                    sender,
+                    name = self.name,
+                    "a global actor uses a regional name without naming a region, so it reaches another actor when it moves; use `at`, `singleton_at` or `send_to_at`"
+                );
+            }
+        });
     }
 
     /// Returns the value of a regional singleton in one region.

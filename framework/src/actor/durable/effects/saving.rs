@@ -43,7 +43,7 @@ struct UnsavedEffect {
 #[diagnostic::on_unimplemented(
     message = "this is no method of `{A}` for the answer of this effect",
     label = "must take a `Result<{O}, GaveUp>`",
-    note = "write `pub async fn name(&mut self, answer: Result<{O}, GaveUp>, cx: &mut Context<Self>)`"
+    note = "write `pub fn name(&mut self, answer: Result<{O}, GaveUp>)`"
 )]
 pub trait AnswerMethod<A, O, Form> {}
 

@@ -8,6 +8,7 @@ use tracing::Level;
 
 static DESK: Name<Clerk> = Name::new("desk");
 static PEOPLE: Name<Clerk> = Name::new("people");
+static LOCAL_DESK: Name<Clerk> = Name::new("local-desk");
 
 #[actor]
 struct Clerk(#[saved] u32);
@@ -27,6 +28,10 @@ impl Clerk {
         .await
     }
 
+    pub async fn tell_desk(&self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.send(cx.singleton(LOCAL_DESK).hear()).await
+    }
+
     pub async fn hear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         self.0 += 1;
         cx.save(&self.0).await
@@ -41,9 +46,14 @@ fn a_global_sender_names_the_region_or_is_warned_once() {
             &[("east", 1), ("south", 1), ("west", 1)],
             |it| {
                 it.set("singletons.people.scope", "region")
+                    .set("singletons.local-desk.scope", "region")
                     .set("singletons.desk.home", ["west"])
             },
-            |node| (node.keyed(PEOPLE, |_| Clerk::spec())).singleton(DESK, Clerk::spec()),
+            |node| {
+                (node.keyed(PEOPLE, |_| Clerk::spec()))
+                    .singleton(DESK, Clerk::spec())
+                    .singleton(LOCAL_DESK, Clerk::spec())
+            },
         );
         let site = site.await.expect("it starts");
         site.settle().await.expect("it settles");
@@ -60,6 +70,8 @@ fn a_global_sender_names_the_region_or_is_warned_once() {
         for _ in 0..2 {
             desk.tell(None).await.unwrap().unwrap();
         }
+        assert_eq!(warnings(), 1);
+        desk.tell_desk().await.unwrap().unwrap();
         assert_eq!(warnings(), 1);
         for (region, expected) in [("east", 1), ("west", 3)] {
             let heard = async || people.at(region).saved::<u32>("ann").await == Ok(Some(expected));
