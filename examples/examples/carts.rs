@@ -15,15 +15,14 @@ struct Contents {
 
 /// The cart of one customer. Its items outlive it, and the node on which it runs.
 #[actor]
-struct Cart(#[saved] Contents);
+struct Cart(#[autosaved] Contents);
 
 #[actor]
 impl Cart {
-    /// Adds an item and returns the number of items.
-    pub async fn add(&mut self, item: &str, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    /// Adds an item and returns the number of items. The reply waits until most regions have it.
+    pub fn add(&mut self, item: &str) -> u64 {
         self.0.items.push(item.to_owned());
-        cx.save(&self.0).await?; // on most regions before the caller hears of it
-        Ok(self.0.items.len() as u64)
+        self.0.items.len() as u64
     }
 }
 
@@ -46,7 +45,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         .await?;
     for (customer, item) in [("ann", "tea"), ("ben", "milk"), ("ann", "cups")] {
         let cart = cluster.keyed(CARTS).get(customer); // started by its first call
-        println!("{customer} has {} items", cart.add(item).await??);
+        println!("{customer} has {} items", cart.add(item).await?);
     }
     cluster.leave().await?;
     Ok(())

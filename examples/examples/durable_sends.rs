@@ -8,7 +8,7 @@ static WALLETS: Name<Wallet> = Name::new("wallets");
 
 #[actor]
 struct Wallet {
-    #[saved]
+    #[autosaved]
     cents: u64,
 }
 
@@ -16,7 +16,7 @@ struct Wallet {
 impl Wallet {
     /// Pays another wallet. One write saves the new balance and the message, so a crash cannot
     /// keep the debit and lose the credit.
-    pub async fn pay(
+    pub fn pay(
         &mut self,
         to: &str,
         cents: u64,
@@ -24,15 +24,14 @@ impl Wallet {
     ) -> Result<(), HandlerError> {
         let rest = self.cents.checked_sub(cents);
         self.cents = rest.ok_or_else(|| HandlerError::new(409, "not enough money"))?;
-        let saving = cx.save(&self.cents);
-        saving.send_to(WALLETS, to, |it| it.credit(cents)).await?;
+        let receiver = cx.keyed(WALLETS).get(to);
+        cx.send(receiver.credit(cents)).stage();
         Ok(())
     }
 
-    /// Adds money. The save counts as the delivery, so a repeated message adds nothing.
-    pub async fn credit(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    /// Adds money. One write saves the balance and the delivery, so a repetition adds nothing.
+    pub fn credit(&mut self, cents: u64) {
         self.cents += cents;
-        cx.save(&self.cents).await
     }
 
     /// Returns the balance in cents.
@@ -51,7 +50,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let node = cluster.node("home", 0);
     let wallet = |owner: &str| node.keyed(WALLETS).get(owner);
 
-    wallet("ann").credit(100).await??;
+    wallet("ann").credit(100).await?;
     wallet("ann").pay("ben", 30).await??;
     println!("ann has 100 cents and pays 30 to ben");
 

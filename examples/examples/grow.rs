@@ -27,15 +27,14 @@ struct Series {
 
 /// Numbers tickets, and never gives a number out twice.
 #[actor]
-struct Tickets(#[saved] Series);
+struct Tickets(#[autosaved] Series);
 
 #[actor]
 impl Tickets {
     /// Returns the next number.
-    pub async fn next(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn draw(&mut self) -> u64 {
         self.0.last += 1;
-        cx.save_with_reply(&self.0).await?;
-        Ok(self.0.last)
+        self.0.last
     }
 }
 
@@ -77,7 +76,7 @@ async fn run() -> Result<(), Box<dyn Error + Send + Sync>> {
     let home = node(write_file(dir.path(), 0, &REGIONS[..1])?).await?;
     println!(
         "one region: ticket {}",
-        home.singleton(TICKETS).next().await??
+        home.singleton(TICKETS).draw().await?
     );
 
     // The new nodes have the new file, and wait until their regions are added.
@@ -87,11 +86,11 @@ async fn run() -> Result<(), Box<dyn Error + Send + Sync>> {
     quorate(&file, "add-region us-west eu-central").await?;
     let (us_west, _eu_central) = (us_west.await??, eu_central.await??);
     let tickets = us_west.singleton(TICKETS);
-    println!("\nthree regions: ticket {}", tickets.next().await??);
+    println!("\nthree regions: ticket {}", tickets.draw().await?);
 
     drop(home); // as a crash
-    let next = tickets.next().once("after the crash");
-    let ticket = next.timeout(Duration::from_mins(1)).await??;
+    let draw = tickets.draw().once("after the crash");
+    let ticket = draw.timeout(Duration::from_mins(1)).await?;
     println!("the first region is lost: ticket {ticket}");
     if ticket != 3 {
         return Err("a ticket was lost, or given out twice".into());

@@ -17,26 +17,23 @@ struct Progress {
 #[actor]
 struct Importer {
     url: String,
-    #[saved]
+    #[autosaved]
     progress: Progress,
 }
 
 #[actor]
 impl Importer {
     #[init]
-    fn open(url: String, #[saved] progress: Progress) -> Self {
+    fn open(url: String, #[autosaved] progress: Progress) -> Self {
         println!("{url} is imported from item {} on", progress.position);
         Self { url, progress }
     }
 
+    /// Imports one item. A crash before the new position is saved repeats that item.
     #[tick(every = "100ms")]
-    async fn import(&mut self, cx: &mut Context<Self>) {
+    fn import(&mut self) {
         self.progress.position += 1;
-        let position = self.progress.position;
-        // After an error, the importer starts again from its last saved position.
-        if cx.save(&self.progress).await.is_ok() {
-            println!("{}: item {position}", self.url);
-        }
+        println!("{}: item {}", self.url, self.progress.position);
     }
 
     /// Ends this instance with a panic.

@@ -11,15 +11,14 @@ struct Series {
 }
 
 #[actor]
-struct Invoices(#[saved] Series);
+struct Invoices(#[autosaved] Series);
 
 #[actor]
 impl Invoices {
-    /// Returns the next number.
-    pub async fn number(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    /// Returns the next number, which is saved before the caller hears it.
+    pub fn number(&mut self) -> u64 {
         self.0.last += 1;
-        cx.save_with_reply(&self.0).await?; // before the caller hears the number
-        Ok(self.0.last)
+        self.0.last
     }
 }
 
@@ -30,7 +29,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         let system = System::new("shop"); // as if the program was started again
         let store = quorate::FileStore::new(dir.path().join("invoices"));
         let invoices = system.spawn(Invoices::spec().store(store)).await?;
-        let number = invoices.number().once(order.to_string()).await??; // one for each order
+        let number = invoices.number().once(order.to_string()).await?; // one for each order
         println!("order {order}: invoice {number}");
         system.shutdown().await?;
     }

@@ -1,3 +1,6 @@
+//! The example of saving by hand, with `#[saved]` and `cx.save`. Most actors are simpler with an
+//! `#[autosaved]` field, whose methods all share their writes.
+//!
 //! Twenty callers draw tickets at once. An ordinary method needs one write for each call, whereas
 //! the calls of a `#[pipelined]` method share their writes. `cargo run --example pipelined`.
 

@@ -17,7 +17,7 @@ struct Contents {
 
 #[actor]
 struct Cart {
-    #[saved]
+    #[autosaved]
     contents: Contents,
     mail: mpsc::Sender<String>,
 }
@@ -25,19 +25,18 @@ struct Cart {
 #[actor]
 impl Cart {
     #[init]
-    fn open(mail: mpsc::Sender<String>, #[saved] contents: Contents) -> Self {
+    fn open(mail: mpsc::Sender<String>, #[autosaved] contents: Contents) -> Self {
         Self { contents, mail }
     }
 
     /// Adds an item. The same write replaces the reminder, so the day begins again.
-    pub async fn add(&mut self, item: &str, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn add(&mut self, item: &str, cx: &mut Context<Self>) {
         self.contents.items.push(item.to_owned());
-        let saving = cx.save(&self.contents);
-        saving.remind("abandoned", |me| me.nudge(), DAY).await
+        cx.remind("abandoned", |me| me.nudge(), DAY).stage();
     }
 
     /// Writes to the customer. After an `Err` the reminder comes again.
-    pub async fn nudge(&mut self, cx: &mut Context<Self>) -> Result<(), String> {
+    pub async fn nudge(&self, cx: &mut Context<Self>) -> Result<(), String> {
         let customer = cx.key().unwrap_or("customer");
         let items = self.contents.items.join(" and ");
         let text = format!("Dear {customer}, your cart still has {items}.");
@@ -56,7 +55,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     cluster.settle().await?;
     let node = cluster.node("home", 0);
     for item in ["tea", "cups"] {
-        node.keyed(CARTS).get("ann").add(item).await??;
+        node.keyed(CARTS).get("ann").add(item).await?;
     }
 
     println!("ann leaves her cart, the node is killed, and a day passes");

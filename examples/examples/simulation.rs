@@ -36,10 +36,10 @@ impl Shop {
     pub async fn bill(&mut self, order: u64, cx: &mut Context<Self>) -> Result<(), HandlerError> {
         let bank = cx.singleton(BANK);
         if self.is_mended {
-            bank.charge(order).once(order.to_string()).await??;
+            bank.charge(order).once(order.to_string()).await?;
         } else {
             // The bug: if this node fails right after the call, the reminder comes again.
-            bank.charge(order).await??;
+            bank.charge(order).await?;
         }
         Ok(())
     }
@@ -48,17 +48,15 @@ impl Shop {
 /// Keeps the list of all charges.
 #[actor]
 struct Bank {
-    #[saved]
+    #[autosaved]
     charges: Vec<u64>,
 }
 
 #[actor]
 impl Bank {
-    pub async fn charge(&mut self, order: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn charge(&mut self, order: u64) {
         self.charges.push(order);
-        cx.save_with_reply(&self.charges).await?;
-        note(format_args!("has charged order {order}"));
-        Ok(())
+        note(format_args!("charges order {order}"));
     }
 
     pub fn charges(&self) -> Vec<u64> {

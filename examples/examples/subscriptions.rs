@@ -8,20 +8,20 @@ static LINES: Table<u64, String> = Table::new("lines");
 
 #[actor]
 struct Room {
-    #[saved]
+    #[autosaved]
     count: u64,
 }
 
 #[actor]
 impl Room {
     /// Saves a line under the next number, which also publishes the line.
-    pub async fn say(&mut self, line: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn say(&mut self, line: String, cx: &mut Context<Self>) {
         self.count += 1;
-        cx.save(&self.count).put(LINES, &self.count, &line).await
+        cx.put(LINES, &self.count, &line).stage();
     }
 
     /// Returns the lines after a position. A subscription calls this to begin and to catch up.
-    pub async fn lines(&mut self, after: Position, cx: &mut Context<Self>) -> Events<String> {
+    pub async fn lines(&self, after: Position, cx: &mut Context<Self>) -> Events<String> {
         cx.events(LINES, after, self.count).await
     }
 }
@@ -33,7 +33,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let subscribing = system.subscribe(&room, Position::NOW, |room, after| room.lines(after));
     let mut lines = subscribing.await?;
 
-    room.say("hello".to_owned()).await??;
+    room.say("hello".to_owned()).await?;
     let (first, line) = lines.next().await.ok_or("no first line")??;
     println!("line {}: {line}", first.number());
     assert_eq!((first.number(), line.as_str()), (1, "hello"));
@@ -43,7 +43,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     ActorRef::kill(&room);
     ActorRef::exited(&incarnation).await;
 
-    room.say("still here?".to_owned()).await??;
+    room.say("still here?".to_owned()).await?;
     let (second, line) = lines.next().await.ok_or("no second line")??;
     println!("line {}: {line}", second.number());
     assert_eq!((second.number(), line.as_str()), (2, "still here?"));

@@ -9,21 +9,21 @@ static LINES: Table<u64, String> = Table::new("lines");
 /// A chat room. Its saved state stays one number, however long the history grows.
 #[actor]
 struct Room {
-    #[saved]
+    #[autosaved]
     count: u64,
 }
 
 #[actor]
 impl Room {
     /// Adds a line. The count and the line are saved together or not at all.
-    pub async fn say(&mut self, line: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn say(&mut self, line: String, cx: &mut Context<Self>) {
         self.count += 1;
-        cx.save(&self.count).put(LINES, &self.count, &line).await
+        cx.put(LINES, &self.count, &line).stage();
     }
 
     /// Returns the line with this number.
     pub async fn line(
-        &mut self,
+        &self,
         number: u64,
         cx: &mut Context<Self>,
     ) -> Result<Option<String>, ReadError> {
@@ -31,7 +31,7 @@ impl Room {
     }
 
     /// Returns the last two lines with their numbers, newest first.
-    pub async fn last(&mut self, cx: &mut Context<Self>) -> Result<Vec<(u64, String)>, ReadError> {
+    pub async fn last(&self, cx: &mut Context<Self>) -> Result<Vec<(u64, String)>, ReadError> {
         cx.range(LINES, ..).rev().limit(2).collect().await
     }
 }
@@ -41,7 +41,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let (system, store) = (System::new("chat"), MemoryStore::default());
     let room = system.spawn(Room::spec().store(store.clone())).await?;
     for line in ["hello", "tea, anyone?", "yes, please", "me too"] {
-        room.say(line.to_owned()).await??;
+        room.say(line.to_owned()).await?;
     }
     system.shutdown().await?;
 
