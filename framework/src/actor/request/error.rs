@@ -252,8 +252,8 @@ impl fmt::Display for CallError {
                 write!(f, "the arguments or the reply cannot be archived: {why}")
             }
             Self::AlreadyHandled => f.write_str(
-                "the request was handled before, and its reply was not saved; `save_with_reply` \
-                 saves it",
+                "the request was handled before, and its reply was not saved, or has another type; \
+                 an `#[autosaved]` field or `save_with_reply` saves it",
             ),
             Self::KeyReused => {
                 f.write_str("the key of the request was used for another request; use a new key")

@@ -24,7 +24,7 @@ use crate::storage::{
 const KEY_BYTES_MAX: usize = 255;
 
 /// An effect with its input, for an actor `A`. [`Effect::with`] returns it.
-#[must_use = "an effect is saved by `cx.save(..).run(effect).await`"]
+#[must_use = "an effect is saved by `cx.run(effect).stage()`, or by hand with `cx.save(..).run(effect).await`"]
 pub struct EffectRun<A, O>(UnsavedEffect, PhantomData<fn(A, O)>);
 
 /// An [`EffectRun`] without its types.

@@ -23,6 +23,8 @@ impl<A: Actor> Context<A> {
     /// `put` to the save of its state. Subscribers get an event as soon as its write is confirmed,
     /// and never before.
     ///
+    /// A subscription calls its method for each page, and again after each move of the actor.
+    ///
     /// To prune the history, remove its oldest entries.
     ///
     /// # Cancel safety
@@ -44,7 +46,14 @@ impl<A: Actor> Context<A> {
     ) -> Result<EventPage<V>, NoEvents> {
         let no_store =
             || NoEvents::Refused("its actor has no store; give the spec one by `store`".to_owned());
-        let history = self.durable().ok_or_else(no_store)?.record().history();
+        let durable = self.durable().ok_or_else(no_store)?;
+        let history = durable.record().history();
+        // The events of this turn follow in the stream. Its write would otherwise end the stream.
+        let is_staged = |number: &u64| {
+            let staged = durable.staged();
+            staged.is_some_and(|it| matches!(it.entry(&table.stored().key(number)), Some(Some(_))))
+        };
+        let last = last - (1..=last).rev().take_while(is_staged).count() as u64;
         let mut after = match asked.history {
             None => last.saturating_sub(asked.number),
             // A position from a time without tables fits a later history only at its start.
