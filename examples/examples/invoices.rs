@@ -27,7 +27,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let dir = tempfile::tempdir()?;
     for order in [71, 72, 72, 73] {
         let system = System::new("shop"); // as if the program was started again
-        let store = quorate::FileStore::new(dir.path().join("invoices"));
+        let store = quorate::durable::FileStore::new(dir.path().join("invoices"));
         let invoices = system.spawn(Invoices::spec().store(store)).await?;
         let number = invoices.number().once(order.to_string()).await?; // one for each order
         println!("order {order}: invoice {number}");

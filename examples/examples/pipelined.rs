@@ -6,8 +6,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use quorate::durable::{MemoryStore, StateStore, StoredState, Storing};
 use quorate::prelude::*;
-use quorate::{MemoryStore, StateStore, StoredState, Storing};
 
 static WRITES: AtomicU64 = AtomicU64::new(0);
 

@@ -2,7 +2,7 @@
 //! error instead of a silent gap. `cargo run --example streams`.
 
 use quorate::prelude::*;
-use quorate::{ReplyStream, StreamError, StreamSender};
+use quorate::streams::{ReplyStream, StreamError, StreamSender};
 
 #[actor]
 #[derive(Default)]

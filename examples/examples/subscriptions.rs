@@ -1,8 +1,9 @@
 //! A subscriber gets each line of a chat room once and in order, although the room is killed
 //! meanwhile. A later subscriber continues from a position. `cargo run --example subscriptions`.
 
+use quorate::durable::{MemoryStore, Table};
 use quorate::prelude::*;
-use quorate::{Events, MemoryStore, Position, Table};
+use quorate::streams::{Events, Position};
 
 static LINES: Table<u64, String> = Table::new("lines");
 

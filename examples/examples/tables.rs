@@ -1,8 +1,8 @@
 //! A chat room keeps its growing history in a table: a save writes only the new line, and a read
 //! fetches only the lines that it needs. `cargo run --example tables`.
 
+use quorate::durable::{MemoryStore, ReadError, Table};
 use quorate::prelude::*;
-use quorate::{MemoryStore, ReadError, Table};
 
 static LINES: Table<u64, String> = Table::new("lines");
 

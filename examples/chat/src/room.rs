@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use quorate::{Events, Position, ReadError, ReplyStream, Table};
+use quorate::durable::{ReadError, Table};
+use quorate::streams::{Events, Position, ReplyStream};
 use quorate_regions::prelude::*;
 use tokio::time::Instant;
 

@@ -4,8 +4,9 @@ use axum::extract::ws::{WebSocket, WebSocketUpgrade};
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use futures_util::{StreamExt, stream};
-use quorate::{Position, SubscriptionError};
-use quorate_regions::{Stopping, prelude::*};
+use quorate::streams::{Position, SubscriptionError};
+use quorate_regions::prelude::*;
+use quorate_regions::serving::Stopping;
 use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until};
 

@@ -2,7 +2,7 @@
 
 use chat::room::{LINES, Line, ROOMS, Room, SENDS_MAX, Words};
 use futures_util::StreamExt;
-use quorate::Position;
+use quorate::streams::Position;
 use quorate::testing::Simulation;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{Faults, TestCluster};

@@ -3,7 +3,8 @@
 
 use std::{error::Error, io, net::SocketAddr, sync::Arc};
 
-use quorate::{TooManyTasks, prelude::*};
+use quorate::background::TooManyTasks;
+use quorate::prelude::*;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream, tcp::OwnedWriteHalf};
 use tokio::time::{sleep, timeout};

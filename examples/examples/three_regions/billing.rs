@@ -209,8 +209,8 @@ pub enum Declined {
 mod tests {
     use std::path::Path;
 
+    use quorate::durable::{Lease, MemoryStore, Validity};
     use quorate::remote::Listener;
-    use quorate::{Lease, MemoryStore, Validity};
     use rigs::three_regions::record;
 
     use super::*;

@@ -3,7 +3,8 @@
 //! They record each confirmed save, so that the run can check that no state was lost.
 
 use quorate::prelude::*;
-use quorate_regions::{ClusterSupervisor, KeyedActors, StartChildError};
+use quorate_regions::keyed::KeyedActors;
+use quorate_regions::{ClusterSupervisor, StartChildError};
 use rigs::three_regions::work::{KEYS, WorkLog, WorkRecorder};
 
 /// The name of the importers' supervisor.

@@ -1,7 +1,7 @@
 //! The cart of each customer: keyed actors with reminders, a table, durable sends and effects.
 
-use quorate::{GaveUp, ReadError, Table};
-use quorate_regions::Index;
+use quorate::durable::{GaveUp, ReadError, Table};
+use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 use serde::Serialize;
 

@@ -7,7 +7,7 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
 use axum::{Json, Router};
-use quorate::{Effect, EffectAttempt, EffectError};
+use quorate::durable::{Effect, EffectAttempt, EffectError};
 use quorate_regions::prelude::*;
 use tokio::net::TcpListener;
 
