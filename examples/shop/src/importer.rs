@@ -41,8 +41,7 @@ impl Importer {
         // Setting a price twice does no harm, so this call needs no key.
         let product = cx.keyed(PRODUCTS).get(name);
         match product.set_price(*cents).timeout(TIMEOUT).await {
-            Ok(Ok(())) => self.progress.imported += 1,
-            Ok(Err(error)) => return cx.fail(error),
+            Ok(()) => self.progress.imported += 1,
             Err(error) => return cx.fail(error),
         }
         cx.go_on();
