@@ -74,26 +74,62 @@ fn finds_a_failed_read_that_is_final() {
     );
 }
 
-macro_rules! autosaved_faults {
-    ($($test:ident: $fault:ident, $reason:literal;)*) => {$(
-        #[test]
-        #[ignore = "slow: .ci/run planted"]
-        fn $test() {
-            is_found(ActorMutation::$fault, scripts::<AutosavedPlayer>, $reason);
-        }
-    )*};
+fn finds_in_turns(fault: ActorMutation, reason: &str) {
+    is_found(fault, scripts::<AutosavedPlayer>, reason);
 }
 
-autosaved_faults! {
-    finds_a_turn_that_leaves_its_reminder: TurnKeepsReminder, "times";
-    finds_a_reminder_that_ends_without_its_write: EndsFailedReminder, "is lost";
-    finds_a_reply_that_leaves_at_a_full_tail: FullTailReleasesReply, "is lost";
-    finds_an_undo_that_keeps_the_field: UndoKeepsField, "times | in part";
-    finds_an_undo_that_keeps_staged_changes: UndoKeepsStaged, "in part | is lost";
-    finds_an_awaited_entry_that_is_written_alone: WritesAwaited, "in part | is lost";
-    finds_a_checkpoint_that_leaves_its_reminder: CheckpointKeepsReminder, "times";
-    finds_a_checkpoint_that_leaves_its_message: CheckpointKeepsMessage, "times";
-    finds_a_reply_that_leaves_at_a_call: CallReleasesReplies, "is lost";
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_turn_that_leaves_its_reminder() {
+    finds_in_turns(ActorMutation::TurnKeepsReminder, "times");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_reminder_that_ends_without_its_write() {
+    finds_in_turns(ActorMutation::EndsFailedReminder, "is lost");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_reply_that_leaves_at_a_full_tail() {
+    finds_in_turns(ActorMutation::FullTailReleasesReply, "is lost");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_undo_that_keeps_the_field() {
+    finds_in_turns(ActorMutation::UndoKeepsField, "times | in part");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_undo_that_keeps_staged_changes() {
+    finds_in_turns(ActorMutation::UndoKeepsStaged, "in part | is lost");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_awaited_entry_that_is_written_alone() {
+    finds_in_turns(ActorMutation::WritesAwaited, "in part | is lost");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_checkpoint_that_leaves_its_reminder() {
+    finds_in_turns(ActorMutation::CheckpointKeepsReminder, "times");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_checkpoint_that_leaves_its_message() {
+    finds_in_turns(ActorMutation::CheckpointKeepsMessage, "times");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_reply_that_leaves_at_a_call() {
+    finds_in_turns(ActorMutation::CallReleasesReplies, "is lost");
 }
 
 struct Game<P> {

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::autosave::FieldOf;
 use super::{Stateful, decode};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
@@ -69,11 +68,16 @@ pub fn encode_field<A: HasSavedField<S>, S: Storable>(value: Option<&S>) -> Opti
 
 /// Warns if the field still has the data that its method has just deleted.
 pub(crate) fn check_forgotten<A: Actor>(actor: &A, cx: &mut Context<A>) {
-    if const { A::SAVED_FIELD.is_some() }
-        && let Some(field) = A::SAVED_FIELD
-    {
-        (cx.any()).check_forgotten(&|| (field.encode)(Some(actor)) == (field.encode)(None));
+    if const { A::SAVED_FIELD.is_some() } {
+        (cx.any()).check_forgotten(&|| is_default(actor));
     }
+}
+
+fn is_default<A: Actor>(actor: &A) -> bool {
+    let Some(field) = A::SAVED_FIELD else {
+        return true;
+    };
+    (field.encode)(Some(actor)) == (field.encode)(None)
 }
 
 /// Warns if an actor without a stored state ends with changes in its field.
@@ -185,7 +189,7 @@ impl<A: Actor> StartFn<A> {
                 await_field(cx, true);
                 let mut started = start.run(cx).await?;
                 if let Start::Ready(actor) = &mut started
-                    && !(A::IS_AUTOSAVED && cx.any().keeps_first_value(&FieldOf(actor)))
+                    && !(A::IS_AUTOSAVED && cx.any().keeps_first_value(is_default(actor)))
                 {
                     set_field(actor, cx)?;
                 }

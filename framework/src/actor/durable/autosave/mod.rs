@@ -14,10 +14,10 @@ mod settle;
 mod staged;
 mod turns;
 
-pub(crate) use self::settle::{AnyField, FieldOf, settle};
+pub(crate) use self::settle::{AnyField, settle};
 pub(crate) use self::staged::Staged;
 pub(crate) use self::turns::{Hook, hook, method, stopped};
-use super::{Durable, HasSavedField, Saving};
+use super::{HasSavedField, Saving};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::start::spec::{ChildSpec, StartFuture};
@@ -98,10 +98,10 @@ impl AnyContext<'_> {
 
     /// Makes the last write of a turn: its receipt, and all that an autosaved actor has staged.
     pub(crate) async fn write_turn(&mut self) -> Result<(), SaveError> {
-        let staged = self
-            .durable()
-            .and_then(Durable::take_turn)
-            .unwrap_or_default();
+        let staged = match self.durable() {
+            Some(durable) => durable.take_turn().unwrap_or_default(),
+            None => Staged::default(),
+        };
         self.write_sized(staged.changes, staged.entry_bytes).await?;
         if let Some(autosave) = self.autosave().filter(|_| staged.forgets) {
             autosave.is_stale = autosave.init_shapes_state;

@@ -27,7 +27,7 @@ pub(crate) trait AnyField {
     fn load(&mut self, system: &System, state: Option<StoredState>) -> Result<(), ExitReason>;
 }
 
-pub(crate) struct FieldOf<'a, A>(pub(crate) &'a mut A);
+pub(super) struct FieldOf<'a, A>(pub(super) &'a mut A);
 
 impl<A: Actor> AnyField for FieldOf<'_, A> {
     fn encode(&self) -> Option<StoredState> {

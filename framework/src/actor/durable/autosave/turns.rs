@@ -134,9 +134,9 @@ impl AnyContext<'_> {
 
     /// Returns whether the field keeps the value from an `#[init]` that has not taken the state,
     /// as it does while no state is saved.
-    pub(in crate::actor::durable) fn keeps_first_value(&mut self, field: &dyn AnyField) -> bool {
+    pub(in crate::actor::durable) fn keeps_first_value(&mut self, is_default: bool) -> bool {
         if let Some(autosave) = self.autosave() {
-            autosave.init_shapes_state = field.encode() != field.encode_default();
+            autosave.init_shapes_state = !is_default;
         }
         self.durable()
             .is_some_and(|it| it.record().state().is_none())
