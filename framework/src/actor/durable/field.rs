@@ -41,9 +41,9 @@ pub(super) enum FieldOrigin {
 
 /// An actor whose `#[saved]` field has the type `S`.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` has no `#[saved]` field of this type",
+    message = "`{Self}` has no `#[autosaved]` or `#[saved]` field of this type",
     label = "there is no saved state at the first start",
-    note = "write `#[saved]` at the field of the struct, or take an `Option<{S}>`"
+    note = "mark the field of the struct like this parameter, or take a `#[saved]` `Option<{S}>`"
 )]
 pub trait HasSavedField<S: Storable>: Stateful<S> {
     /// Returns the default of `S`.
@@ -82,7 +82,7 @@ fn is_default<A: Actor>(actor: &A) -> bool {
 
 /// Warns if an actor without a stored state ends with changes in its field.
 pub(crate) fn check_ever_saved<A: Actor>(actor: &A, cx: &mut Context<A>) {
-    if const { A::SAVED_FIELD.is_some() }
+    if const { A::SAVED_FIELD.is_some() && !A::IS_AUTOSAVED }
         && let Some(field) = A::SAVED_FIELD
     {
         (cx.any()).check_ever_saved(&|is_own| (field.encode)(is_own.then_some(actor)));

@@ -263,6 +263,15 @@ impl Durable {
         (staged.changes, staged.entry_bytes)
     }
 
+    /// Refuses a state before it reaches the record, from which only a load could take it back.
+    pub(super) fn check_size(&self, state: &StoredState) -> Result<(), SaveError> {
+        let bytes_max = self.record.store().bytes_max();
+        if state.bytes.len() > bytes_max {
+            return Err(SaveError::TooLarge(bytes_max as u64));
+        }
+        Ok(())
+    }
+
     pub(super) fn end_of_reminder(&mut self) -> Option<Change> {
         let serving = self.reminders().serving()?;
         self.record().has_reminder(serving).then_some(Change::Done)

@@ -211,7 +211,7 @@ impl Write {
     /// Adds the changes to the turn of an autosaved actor. A write with a state is a checkpoint,
     /// and goes on with all changes of the turn. Any other has ended.
     fn join_turn(&mut self, cx: &mut AnyContext<'_>) -> Result<(), SaveError> {
-        let Some(autosave) = cx.autosave() else {
+        let Some(durable) = cx.durable().filter(|it| it.staged().is_some()) else {
             return Ok(());
         };
         let changes = self.take_changes();
@@ -223,8 +223,11 @@ impl Write {
             self.progress = Progress::Collecting(changes);
             return Ok(());
         }
-        autosave.stage(changes)?;
-        if let Some((state, durable)) = state.zip(cx.durable()) {
+        let fits = state.as_ref().map_or(Ok(()), |it| durable.check_size(it));
+        if let Some(autosave) = durable.autosave() {
+            autosave.stage(fits.and(changes))?;
+        }
+        if let Some(state) = state {
             let changes;
             (changes, self.entry_bytes) = durable.take_checkpoint(state);
             (self.progress, self.waits_for_reply) = (Progress::Collecting(Ok(changes)), false);

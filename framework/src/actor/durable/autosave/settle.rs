@@ -44,44 +44,56 @@ impl<A: Actor> AnyField for FieldOf<'_, A> {
 }
 
 /// Settles the turn of an autosaved actor. `is_mut` says that the field may have changed.
-pub(crate) fn settle<A: Actor>(actor: &mut A, cx: &mut Context<A>, is_mut: bool) {
-    if let Err(reason) = cx.any().settle(&mut FieldOf(actor), is_mut) {
-        cx.any().end_saves();
-        cx.stop_with(reason);
-    }
+/// Returns the reason if the turn is undone only because it cannot be saved.
+pub(crate) fn settle<A: Actor>(
+    actor: &mut A,
+    cx: &mut Context<A>,
+    is_mut: bool,
+) -> Option<SaveError> {
+    cx.any()
+        .settle(&mut FieldOf(actor), is_mut)
+        .unwrap_or_else(|reason| {
+            cx.any().end_saves();
+            cx.stop_with(reason);
+            None
+        })
 }
 
 impl AnyContext<'_> {
     /// An error says that the field did not get the value that it must have.
-    fn settle(&mut self, field: &mut dyn AnyField, is_mut: bool) -> Result<(), ExitReason> {
+    fn settle(
+        &mut self,
+        field: &mut dyn AnyField,
+        is_mut: bool,
+    ) -> Result<Option<SaveError>, ExitReason> {
         let (system, failure) = (self.system(), self.exit().filter(|it| !it.is_expected()));
         let is_in_doubt = self.must_reinitialise();
         let Some(autosave) = self.autosave() else {
-            return Ok(());
+            return Ok(None);
         };
         let has_error = take(&mut autosave.has_error);
         if is_in_doubt {
             drop(take(&mut autosave.staged));
-            return Ok(());
+            return Ok(None);
         }
         let forgets = autosave.staged.forgets;
-        let refusal = autosave.staged.refusal.clone();
+        let (refusal, mut refused) = (autosave.staged.refusal.clone(), None);
         let error = match (failure, refusal) {
             (Some(reason), _) => CallError::Exited(reason.clone()),
             _ if has_error => {
                 let why = "the method that gave this answer has then returned an error";
                 CallError::NotSaved(SaveError::Failed(why.to_owned()))
             }
-            (None, Some(refusal)) => self.refuse_turn(refusal),
+            (None, Some(refusal)) => self.refuse_turn(refused.insert(refusal)),
             (None, None) => match self.stage_end(field, is_mut) {
                 Ok(()) if forgets && !ActorMutation::ForgetKeepsField.is_planted() => {
-                    return field.load(system, None);
+                    return field.load(system, None).map(|()| None);
                 }
-                Ok(()) => return Ok(()),
-                Err(refusal) => self.refuse_turn(refusal),
+                Ok(()) => return Ok(None),
+                Err(refusal) => self.refuse_turn(refused.insert(refusal)),
             },
         };
-        self.undo(field, is_mut, error)
+        self.undo(field, is_mut, error).map(|()| refused)
     }
 
     /// Stages the field if it has changed, and the end of the reminder that is served.
@@ -104,6 +116,7 @@ impl AnyContext<'_> {
                        the field to its default, or keep its new value with `cx.save(..).await`";
             return Err(SaveError::Failed(why.to_owned()));
         }
+        state.as_ref().map_or(Ok(()), |it| durable.check_size(it))?;
         let state = state.map(Change::State);
         if state.is_some() || durable.staged().is_some_and(|it| !it.is_empty()) {
             (durable.turn_mut().facts.save).get_or_insert(LastSave::InFlight);
@@ -120,11 +133,11 @@ impl AnyContext<'_> {
     }
 
     /// Notes that a turn is undone although its method has returned a value.
-    fn refuse_turn(&mut self, error: SaveError) -> CallError {
+    fn refuse_turn(&mut self, error: &SaveError) -> CallError {
         let method = self.header().handling();
         log_failure!(self.header(), WARN, "a turn is undone, because a part of it cannot be saved", method, %error);
         self.note_refused_turn(error.clone());
-        CallError::NotSaved(error)
+        CallError::NotSaved(error.clone())
     }
 
     /// Takes back all since the last checkpoint. The callers of held replies get `error`.

@@ -62,9 +62,16 @@ pub(crate) fn hook<'a, A: Actor>(
                 Hook::Info(info) => actor.info(info, cx).await,
                 Hook::Stopped(reason) => actor.stopped(&reason, cx).await,
             }
-            settle(actor, cx, true);
+            let mut refusal = settle(actor, cx, true);
             if cx.durable().is_some() {
-                drop(cx.any().write_turn().await);
+                let failure = cx.any().write_turn().await.err();
+                refusal = refusal.or(failure.filter(|it| !it.may_have_been_saved()));
+            }
+            // No caller hears of it, and the next run of the hook would most likely do the same.
+            if let Some(error) = refusal {
+                cx.stop_with(ExitReason::error(format_args!(
+                    "the turn of a hook cannot be saved: {error}"
+                )));
             }
         });
         match pipeline {

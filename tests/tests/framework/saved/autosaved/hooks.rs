@@ -64,6 +64,7 @@ async fn a_hook_is_saved_or_undone() {
         .prepare(vec![Add(1), Cast(2), DropSaving], true)
         .await
         .unwrap();
+    sleep(SECOND).await;
     assert_eq!(
         (bank.account.cents().await, bank.seen.take()),
         (Ok(1), vec![1])

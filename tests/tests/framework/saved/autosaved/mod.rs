@@ -2,13 +2,14 @@
 //!
 //! - `account`: the scripted actor. `model`: random scripts against a model of the rules.
 //! - `turns`: writes, undos and checkpoints. `hooks`: reminders and hooks. `starts`: `#[init]`.
-//! - `events`: subscriptions.
+//! - `events`: subscriptions. `limits`: a state that outgrows its store.
 //! - `faults`: deliberate faults that these tests must find. `logs`: the lines for an operator.
 
 mod account;
 mod events;
 mod faults;
 mod hooks;
+mod limits;
 mod logs;
 mod model;
 mod starts;
