@@ -1,10 +1,12 @@
 //! One suite of tests that all stores pass. It uses each store through an actor in a cluster.
 //!
 //! - `contract`: the cases for every store. `lifetimes`: those for the stores of keyed actors.
+//! - `autosaved`: the case for an actor whose state saves itself.
 //! - `site`: the stores, and a cluster around each. `room`: the actor.
 //!
 //! The tests of PostgreSQL need a server, so `postgres::stores` defines them from the same lists.
 
+pub(crate) mod autosaved;
 pub(crate) mod contract;
 pub(crate) mod lifetimes;
 pub mod room;
@@ -24,6 +26,7 @@ macro_rules! suite {
                 reminders_outlive_a_crash_and_are_never_early
                 durable_messages_outlive_a_crash_and_count_once_in_their_order
             );
+            $test!($store, autosaved: each_turn_outlives_a_crash_whole_or_not_at_all);
             $($test!($store, $keyed:
                 expired_states_are_not_started_read_or_listed
                 a_state_ends_at_its_lifetime_unless_its_actor_runs_and_idempotency_keys_stay

@@ -1,9 +1,10 @@
 //! A cluster of one node, whose rooms save in the store under test.
 
+use std::marker::PhantomData;
 use std::sync::atomic::Ordering::SeqCst;
 
 use futures_util::future::BoxFuture;
-use quorate::{FileStore, StateStore as _};
+use quorate::{FileStore, StateStore as _, Stateful};
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
@@ -11,10 +12,9 @@ use tempfile::TempDir;
 use tests::scripted_store::ScriptedStore;
 use tests::{PATIENCE, until};
 
-use super::room::{Probe, ROOMS, Room, Script};
+use super::room::{Probe, Room, Script};
 use crate::postgres::server::Server;
 
-static CHILDREN: Name<ClusterSupervisor<Room, ()>> = Name::new("rooms");
 /// The lifetime of all keys but that of [`Site::room`].
 pub(super) const LIFETIME: Duration = Duration::from_mins(15);
 
@@ -31,7 +31,27 @@ pub(crate) enum Store {
     Postgres,
 }
 
-pub(crate) struct Site {
+/// An actor that a site can have as its rooms.
+pub(crate) trait Resident: Stateful<u32> {
+    const ROOMS: Name<Self> = Name::new("rooms");
+    const CHILDREN: Name<ClusterSupervisor<Self, ()>> = Name::new("rooms");
+
+    fn with(probe: Probe) -> ChildSpec<Self>;
+    async fn answers(room: &ActorRef<Self>) -> bool;
+}
+
+impl Resident for Room {
+    fn with(probe: Probe) -> ChildSpec<Self> {
+        Self::spec(probe)
+    }
+
+    async fn answers(room: &ActorRef<Self>) -> bool {
+        room.visits().await.is_ok()
+    }
+}
+
+pub(crate) struct Site<A = Room> {
+    rooms: PhantomData<A>,
     pub(super) cluster: TestCluster,
     pub(super) store: Store,
     pub(super) probe: Probe,
@@ -41,7 +61,7 @@ pub(crate) struct Site {
     server: Option<Server>,
 }
 
-impl Site {
+impl<A: Resident> Site<A> {
     pub(crate) async fn start(store: Store) -> Self {
         let (probe, scripted) = <(Probe, ScriptedStore)>::default();
         let folder = tempfile::tempdir().expect("a folder");
@@ -59,14 +79,14 @@ impl Site {
         let shared = (probe.clone(), scripted.clone(), folder.path().join("room"));
         let program = move |node: ClusterBuilder| {
             let (probe, scripted, path) = shared.clone();
-            let spec = move || Room::spec(probe.clone());
+            let spec = move || A::with(probe.clone());
             match store {
-                Store::WithoutRows => node.singleton(ROOMS, spec().store(scripted)),
-                Store::Memory => node.singleton(ROOMS, spec().store(scripted.memory)),
-                Store::File => node.singleton(ROOMS, spec().store(FileStore::new(path))),
-                Store::Singleton => node.singleton(ROOMS, spec()),
-                Store::Child => node.supervisor(CHILDREN, move |_, ()| spec()),
-                Store::Keyed | Store::Postgres => node.keyed(ROOMS, move |key| match key {
+                Store::WithoutRows => node.singleton(A::ROOMS, spec().store::<u32>(scripted)),
+                Store::Memory => node.singleton(A::ROOMS, spec().store::<u32>(scripted.memory)),
+                Store::File => node.singleton(A::ROOMS, spec().store::<u32>(FileStore::new(path))),
+                Store::Singleton => node.singleton(A::ROOMS, spec()),
+                Store::Child => node.supervisor(A::CHILDREN, move |_, ()| spec()),
+                Store::Keyed | Store::Postgres => node.keyed(A::ROOMS, move |key| match key {
                     "a" => spec(),
                     _ => spec().forget_after(LIFETIME),
                 }),
@@ -75,6 +95,7 @@ impl Site {
         let configure = |config| configure(config).set("timings.lease", "8s");
         let cluster = TestCluster::start_with(&[("east", 1)], configure, program).await;
         Self {
+            rooms: PhantomData,
             cluster: cluster.expect("it starts"),
             store,
             probe,
@@ -93,27 +114,21 @@ impl Site {
     }
 
     /// Returns the actor of the test once it answers. The ref is valid until the next crash.
-    pub(super) async fn room(&self) -> ActorRef<Room> {
+    pub(super) async fn room(&self) -> ActorRef<A> {
         until("the room", async || {
             let node = self.node();
             let room = match self.store {
-                Store::Child => node.supervisor(CHILDREN).start_or_get("a", ()).await.ok()?,
-                Store::Keyed | Store::Postgres => node.keyed(ROOMS).get("a"),
-                _ => node.singleton(ROOMS),
+                Store::Child => node
+                    .supervisor(A::CHILDREN)
+                    .start_or_get("a", ())
+                    .await
+                    .ok()?,
+                Store::Keyed | Store::Postgres => node.keyed(A::ROOMS).get("a"),
+                _ => node.singleton(A::ROOMS),
             };
-            room.visits().await.is_ok().then_some(room)
+            A::answers(&room).await.then_some(room)
         })
         .await
-    }
-
-    /// Runs a script as a method of the room.
-    pub(super) async fn run(
-        &self,
-        script: impl FnOnce(&mut Context<Room>) -> BoxFuture<'_, ()> + Send + 'static,
-    ) {
-        self.probe.scripts.add(Box::new(script) as Script);
-        let ran = self.room().await.run().timeout(PATIENCE).await;
-        ran.expect("the script succeeds");
     }
 
     /// Kills the node, lets time pass on the clock of the store, and starts the node again.
@@ -140,5 +155,17 @@ impl Site {
             let rows = "SELECT count(*) FROM quorate_records WHERE name = 'test/rooms+rows'";
             server.until(rows, "0").await;
         }
+    }
+}
+
+impl Site {
+    /// Runs a script as a method of the room.
+    pub(super) async fn run(
+        &self,
+        script: impl FnOnce(&mut Context<Room>) -> BoxFuture<'_, ()> + Send + 'static,
+    ) {
+        self.probe.scripts.add(Box::new(script) as Script);
+        let ran = self.room().await.run().timeout(PATIENCE).await;
+        ran.expect("the script succeeds");
     }
 }
