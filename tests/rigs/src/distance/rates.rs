@@ -57,11 +57,11 @@ async fn quorate(testbed: &mut Testbed<'_>) -> Outcome {
             _ => SAVES_OF_A_KEY,
         };
         let row = print_rate(QUORATE, calls, &saves, callers, limit);
-        print_times(
-            &format!("{row} … a read meanwhile"),
-            testbed.samples(reads),
-            limit,
-        );
+        // The reads go to the account, which a draw does not keep busy.
+        if method != Method::Draw {
+            let row = format!("{row} … a read meanwhile");
+            print_times(&row, testbed.samples(reads), limit);
+        }
     }
     if options.wants("large") {
         small_beside_large(testbed).await?;
