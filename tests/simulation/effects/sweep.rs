@@ -35,7 +35,7 @@ fn finds_an_effect_before_its_save() {
     is_found(
         ActorMutation::SendsEarly,
         purchases,
-        "under two keys | was never saved | , and not [",
+        "under two keys | was never saved | was charged after all | , and not [",
     );
 }
 
