@@ -52,7 +52,7 @@
 //! StoredState          the facts of a record, and its reduced forms
 //! System               the owning cluster; the resolvers of names, keys and marks; the methods
 //!                      that it has refused; the end of actors whose leases have expired;
-//!                      the functions of effects
+//!                      the functions of effects; the tick of its node
 //! SystemBuilder        a schema file that is parsed already
 //! WallClock            the time that has surely passed, and that of a take-over
 //! ```
@@ -109,8 +109,11 @@ pub use crate::storage::{
 pub use crate::message::schema::{Schema, SchemaFile};
 pub use crate::storage::{
     EntryContent, EntryFacts, EntryReader, Readability, ReminderFacts, ReplyFacts, RestoreHold,
-    RestoredRecord, SavedEntries, StoredTypes, UnsentFacts,
+    RestoredRecord, SavedEntries, SpaceEntries, SplitRecord, StoredTypes, UnsentFacts,
 };
+
+// The order of saves, for archives.
+pub use crate::remote::tick::SharedTick;
 
 // The machine, which may be a simulated one.
 pub use crate::checked_file::{CheckedFile, DamagedPage};

@@ -75,6 +75,7 @@
 //! refs, node_table    refs in messages, and the sessions that they lead through
 //! streams/            the items of streams, and the credit for them
 //! by_key/             calls that travel with the request for their actor
+//! tick                the logical clock that sessions carry for an archive
 //! driver/             the tasks of an open session, and the way of a request to its mailbox
 //! transport/          the connection below a session: sockets, certificates, who may connect
 //! protocol/           the rules of an open session                                       (pure)
@@ -95,6 +96,7 @@ mod peer;
 mod protocol;
 pub(crate) mod refs;
 mod streams;
+pub(crate) mod tick;
 mod transport;
 mod wire;
 /// Hidden, but released.

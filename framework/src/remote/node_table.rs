@@ -22,6 +22,7 @@ use super::protocol::NumberMap;
 use super::refs::Resolvers;
 use super::session::Heartbeat;
 use super::streams::Offers;
+use super::tick::SharedTick;
 use super::{BUSY_POLL, CLOSE_TIMEOUT, FLUSH_TIMEOUT, driver};
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink};
 use crate::actor::system::System;
@@ -79,6 +80,8 @@ pub(crate) struct NodeTable {
     idle_pings: OnceLock<(usize, Duration)>,
     /// The argument of [`System::set_busy_poll`].
     busy_poll: OnceLock<Duration>,
+    /// The argument of [`System::share_tick`].
+    pub(super) tick: OnceLock<SharedTick>,
     pub(super) resolvers: Resolvers,
     pub(super) offers: Offers,
     pub(super) key_opener: OnceLock<KeyOpener>,
@@ -302,6 +305,12 @@ impl System {
             .nodes()
             .idle_pings
             .set((sessions, pause.min(IDLE_PAUSE_MAX)));
+    }
+
+    /// Lets the sessions that open from now on carry this tick. Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn share_tick(&self, tick: SharedTick) {
+        let _ = self.nodes().tick.set(tick);
     }
 
     /// Sets how long a session may poll for its next message before its thread sleeps. The default

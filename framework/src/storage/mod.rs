@@ -18,10 +18,12 @@
 //! unattended     changes of a record whose actor does not run
 //! inspect        the entries of a record, for operators
 //! backup         a record and its entries, as a backup keeps them
+//! archive        the same, as an archive keeps them
 //! restore_hold   keeps messages and reminders back during a restore
 //! error          the reasons why a save fails
 //! ```
 
+mod archive;
 mod backup;
 mod clock;
 mod entries;
@@ -40,6 +42,7 @@ mod tables;
 mod types;
 mod unattended;
 
+pub use self::archive::{SpaceEntries, SplitRecord};
 pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
 pub use self::clock::{ClockFuture, WallClock};
 pub(crate) use self::clock::{ClockReading, millis, millis_of, time_of};

@@ -125,9 +125,9 @@ async fn drive(
         incoming.protect();
     }
     let (reading, writing) = tokio::io::split(connection);
-    let written = Arc::clone(&session);
+    let (written, tick) = (Arc::clone(&session), system.nodes().tick.get().cloned());
     let writer = tokio::spawn(erased(async move {
-        written.writer.run(&written, writing).await;
+        written.writer.run(&written, writing, tick).await;
     }));
     let (monitor, watcher) = (MonitorId::next(), Arc::clone(&session));
     let root = system.root().header();

@@ -26,7 +26,7 @@ use crate::remote::transport::socket::Connection;
 use crate::remote::wire::convert;
 use crate::remote::wire::frame::{Frame, Outcome, Reply, RequestHead};
 use crate::remote::wire::incoming::Incoming;
-use crate::remote::{CloseReason, code, streams};
+use crate::remote::{CloseReason, code, streams, tick};
 
 /// The time for which a session of an earlier release stopped reading at a full mailbox.
 #[deprecated(note = "a message now waits for room without a timeout of its own")]
@@ -245,6 +245,12 @@ impl Reader {
 
     #[inline(never)]
     fn handle_frame(&mut self, frame: Frame) {
+        // A peer with limited rights must not be able to move the ticks of the whole cluster.
+        if let Some((told, own)) = tick::told_by(&frame).zip(self.system.nodes().tick.get())
+            && (self.session.guarded()).is_none_or(|it| it.guard.is_trusted())
+        {
+            own.raise(told);
+        }
         self.delivery.forget_target();
         let action = self.session.session().handle_frame(frame);
         match action {

@@ -25,6 +25,7 @@ use tokio::task::coop;
 
 use super::large_writes::{LargeWrites, SMALL_WRITE_BYTES};
 use super::open_session::OpenSession;
+use crate::remote::tick::{self, SharedTick};
 use crate::remote::transport::socket::Connection;
 use crate::runtime::lock::Mutex;
 
@@ -65,6 +66,9 @@ struct Half {
     /// Length of the written part of `batch`.
     written: usize,
     large_writes: LargeWrites,
+    tick: Option<SharedTick>,
+    /// The last tick that the peer was told.
+    told_tick: u64,
 }
 
 impl Writer {
@@ -121,12 +125,19 @@ impl Writer {
     }
 
     /// Writes until the session has ended, and then what is left, for as long as that may take.
-    pub(super) async fn run(&self, session: &OpenSession, connection: WriteHalf<Connection>) {
+    pub(super) async fn run(
+        &self,
+        session: &OpenSession,
+        connection: WriteHalf<Connection>,
+        tick: Option<SharedTick>,
+    ) {
         *self.half.lock() = Some(Half {
             connection,
             batch: AlignedVec::new(),
             written: 0,
             large_writes: LargeWrites::default(),
+            tick,
+            told_tick: 0,
         });
         while session.is_open() && self.write_all(session).is_some() {
             self.work.0.notified().await;
@@ -201,6 +212,11 @@ impl Writer {
                         session.outgoing().free_buffer();
                     }
                     return Poll::Ready(Ok(()));
+                }
+                // The tick is read after the batch was taken, so it is at least that of each frame.
+                let tick = half.tick.as_ref().map_or(0, SharedTick::get);
+                if std::mem::replace(&mut half.told_tick, tick) != tick {
+                    (session.outgoing()).put_before(&tick::frame_of(tick), &mut half.batch);
                 }
             }
             let rest = &half.batch[half.written..];

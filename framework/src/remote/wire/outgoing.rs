@@ -170,6 +170,17 @@ impl Outgoing {
         batch
     }
 
+    /// Puts a short frame in front of a batch that was taken, and of which nothing is written.
+    #[cold]
+    pub(crate) fn put_before(&mut self, frame: &Frame, taken: &mut AlignedVec<16>) {
+        let mut front = Self::new();
+        // An empty buffer has room.
+        let _ = front.frame(frame);
+        self.in_flight += front.batch.len();
+        front.batch.extend_from_slice(taken);
+        *taken = front.batch;
+    }
+
     /// Frees the buffer of the next batch, unless frames wait in it.
     pub(crate) fn free_buffer(&mut self) {
         if self.batch.is_empty() {

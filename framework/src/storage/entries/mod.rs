@@ -30,7 +30,7 @@ pub(crate) use self::draft::EntryChange;
 pub(super) use self::draft::{Draft, SMALL_BYTES_MAX};
 pub(crate) use self::reads::PAGE_ROWS_MAX;
 pub(super) use self::spaces::{Space, SpaceKind, Spaces};
-pub(super) use self::tail::Tail;
+pub(super) use self::tail::{StoredTail, Tail};
 pub(super) use self::task::ScopedTask;
 use super::outbox::SharedOutbox;
 use super::record::{Contents, TAG_BYTES, append_tail};

@@ -53,6 +53,17 @@ pub(super) struct EntryVersion {
     pub(super) value: Option<Bytes>,
 }
 
+/// The changes of one space, as a record has them.
+#[derive(Clone, Copy)]
+pub(crate) struct StoredTail<'a> {
+    pub(crate) space: SpaceId,
+    pub(crate) is_created: bool,
+    pub(crate) changes: &'a [u8],
+}
+
+/// The key of an entry, and its value unless it is removed.
+type StoredChange<'a> = (&'a [u8], Option<&'a [u8]>);
+
 impl Tail {
     pub(crate) fn set(&mut self, number: u64, (space, key): RowKey, value: Option<Bytes>) {
         let (space, new) = (
@@ -219,28 +230,24 @@ impl Tail {
                     put_bytes(&mut changes, value);
                 }
             }
-            out.extend(named.id.0.to_le_bytes());
-            out.push(space.is_created.into());
-            put_bytes(&mut out, &changes);
+            let stored = StoredTail {
+                space: named.id,
+                is_created: space.is_created,
+                changes: &changes,
+            };
+            stored.put(&mut out);
         }
         out
     }
 
     /// Reads the tail of a confirmed record.
     pub(crate) fn decode(bytes: &[u8], named: &Spaces) -> Option<Self> {
-        let (mut input, mut tail) = (PackedInput(bytes), Self::default());
-        while !input.0.is_empty() {
-            let space = SpaceId(input.id()?);
-            tail.spaces.entry(space).or_default().is_created = input.flag()?;
-            let mut changes = PackedInput(input.bytes()?);
-            while !changes.0.is_empty() {
-                let key = Bytes::copy_from_slice(changes.bytes()?);
-                let value = if changes.flag()? {
-                    Some(Bytes::copy_from_slice(changes.bytes()?))
-                } else {
-                    None
-                };
-                tail.set(0, (space, key), value);
+        let mut tail = Self::default();
+        for stored in StoredTail::all(bytes)? {
+            tail.spaces.entry(stored.space).or_default().is_created = stored.is_created;
+            for (key, value) in stored.changes()? {
+                let key = (stored.space, Bytes::copy_from_slice(key));
+                tail.set(0, key, value.map(Bytes::copy_from_slice));
             }
         }
         // A record that is cut before its tail must not pass for one without entries.
@@ -260,6 +267,41 @@ impl Tail {
                 !versions.is_empty()
             });
         }
+    }
+}
+
+impl<'a> StoredTail<'a> {
+    /// Divides the tail of a record into its spaces.
+    pub(crate) fn all(bytes: &'a [u8]) -> Option<Vec<Self>> {
+        let (mut input, mut all) = (PackedInput(bytes), Vec::new());
+        while !input.0.is_empty() {
+            all.push(Self {
+                space: SpaceId(input.id()?),
+                is_created: input.flag()?,
+                changes: input.bytes()?,
+            });
+        }
+        Some(all)
+    }
+
+    pub(crate) fn changes(self) -> Option<Vec<StoredChange<'a>>> {
+        let (mut input, mut changes) = (PackedInput(self.changes), Vec::new());
+        while !input.0.is_empty() {
+            let (key, has_value) = (input.bytes()?, input.flag()?);
+            let value = if has_value {
+                Some(input.bytes()?)
+            } else {
+                None
+            };
+            changes.push((key, value));
+        }
+        Some(changes)
+    }
+
+    pub(crate) fn put(self, out: &mut Vec<u8>) {
+        out.extend(self.space.0.to_le_bytes());
+        out.push(self.is_created.into());
+        put_bytes(out, self.changes);
     }
 }
 

@@ -1,0 +1,103 @@
+//! A record and its entries, as an archive keeps them (rule H2).
+//!
+//! The changes of rows leave the tail, so that an archive can merge them by their keys. The entries
+//! of the other spaces stay in the record, which always has all of them.
+
+use bytes::Bytes;
+
+use super::entries::{SpaceKind, StoredTail};
+use super::record::PackedInput;
+use super::{Contents, EFFECT_RECEIVER, RowKey, SpaceId, StoredState, UnsentFacts, UnsentMessage};
+
+/// The parts of a confirmed record.
+#[derive(Debug, Default)]
+pub struct SplitRecord {
+    /// The record without the changes of rows; `None` if it has no space with rows.
+    pub rest: Option<StoredState>,
+    /// The spaces with rows of which `rows` has all entries.
+    pub new_spaces: Vec<SpaceId>,
+    /// The changes of rows. `None` removes a row.
+    pub rows: Vec<(RowKey, Option<Bytes>)>,
+    /// The number and the entry of each effect in the tail.
+    pub effects: Vec<(u64, Bytes)>,
+}
+
+/// The place of the entries of one space.
+#[derive(Debug)]
+pub enum SpaceEntries {
+    /// The entries are rows of this space.
+    Rows(SpaceId),
+    /// The record has these entries, in the order of their keys.
+    InRecord(Vec<(Bytes, Bytes)>),
+}
+
+#[doc(hidden)]
+impl StoredState {
+    /// Takes a record with entries apart. Returns `None` if it is damaged.
+    pub fn split_rows(&self) -> Option<SplitRecord> {
+        let (extras, mut split) = (self.extras()?, SplitRecord::default());
+        let mut rest = Vec::new();
+        for tail in StoredTail::all(&extras.tail)? {
+            let space = extras.spaces.0.iter().find(|it| it.id == tail.space)?;
+            let is_outbox = matches!(space.kind, SpaceKind::Outbox { .. });
+            if is_outbox || space.has_rows {
+                for (key, value) in tail.changes()? {
+                    split
+                        .effects
+                        .extend(effect(key, value).filter(|_| is_outbox));
+                    if space.has_rows {
+                        let key = (space.id, Bytes::copy_from_slice(key));
+                        split.rows.push((key, value.map(Bytes::copy_from_slice)));
+                    }
+                }
+            }
+            if space.has_rows && !tail.is_created {
+                split.new_spaces.push(space.id);
+            }
+            let changes = if space.has_rows { &[] } else { tail.changes };
+            StoredTail { changes, ..tail }.put(&mut rest);
+        }
+        if extras.spaces.0.iter().any(|it| it.has_rows) {
+            let mut contents = Contents::unpack(Some(self.clone()))?;
+            contents.extras.tail = rest;
+            split.rest = contents.pack();
+        }
+        Some(split)
+    }
+
+    /// Returns the spaces of a record that was [split](Self::split_rows), in the order of a backup.
+    /// `None` if the record is damaged.
+    pub fn space_entries(&self) -> Option<Vec<SpaceEntries>> {
+        let extras = self.extras()?;
+        let tails = StoredTail::all(&extras.tail)?;
+        let spaces = extras.spaces.0.iter().map(|space| {
+            if space.has_rows {
+                return Some(SpaceEntries::Rows(space.id));
+            }
+            let changes = tails.iter().find(|it| it.space == space.id)?.changes()?;
+            let copy = Bytes::copy_from_slice;
+            let entries = changes
+                .iter()
+                .filter_map(|it| Some((copy(it.0), copy(it.1?))));
+            Some(SpaceEntries::InRecord(entries.collect()))
+        });
+        spaces.collect()
+    }
+}
+
+impl UnsentFacts {
+    /// Reads the entry of the message or the effect with this number.
+    pub fn of_entry(number: u64, value: Bytes) -> Option<Self> {
+        let key = Bytes::copy_from_slice(&number.to_be_bytes());
+        let (unsent, _) = UnsentMessage::decode_all(0, &[(key, value)])?.pop()?;
+        Some(Self::of(unsent))
+    }
+}
+
+/// Returns the number and the value of an entry of an outbox, if it is an effect.
+fn effect(key: &[u8], value: Option<&[u8]>) -> Option<(u64, Bytes)> {
+    let (number, value) = (u64::from_be_bytes(key.try_into().ok()?), value?);
+    let receiver = PackedInput(value).bytes()?;
+    (receiver.starts_with(EFFECT_RECEIVER.as_bytes()))
+        .then(|| (number, Bytes::copy_from_slice(value)))
+}
