@@ -127,6 +127,7 @@
 //! cluster_time the time of day that a majority of the regions has passed
 //! controller   forms, recovers, settles and ends a region; `driver/` acts             pure
 //! report       status, problems, history, and what a loss would stop                  pure
+//! journal      the newest saves of this node, for an archive
 //! hosting      runs one actor under one lease
 //! persistence  the records of shards, in the regions or in PostgreSQL
 //! sharding     keyed actors and supervised children, and the refs to them
@@ -195,6 +196,8 @@ mod hosting;
 #[doc(hidden)]
 pub mod id;
 pub mod joining;
+#[cfg_attr(not(feature = "cli"), allow(dead_code, unused_imports))]
+mod journal;
 pub mod keyed;
 #[doc(hidden)]
 pub mod lease;

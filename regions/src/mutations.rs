@@ -243,6 +243,22 @@ pub enum Mutation {
     RestoresWithoutHold,
     /// An exact backup takes a part that is half restored (breaks B4).
     MarksHeldParts,
+    /// Sessions carry no ticks, so each node goes by its own time (breaks H1).
+    CarriesNoTicks,
+    /// The journal has only the records that their saves have confirmed (breaks H2).
+    NotesNoLoads,
+    /// The journal has no changes of rows (breaks H2).
+    NotesNoRows,
+    /// A page of the journal calls the present tick complete (breaks H3).
+    ClaimsPresentTick,
+    /// The notes of a lease count as complete although its end is not known (breaks H4).
+    LinksAnyLease,
+    /// A page of the journal claims the ticks that the journal has dropped (breaks H5).
+    HidesOverflow,
+    /// A restore opens no gap (breaks H5).
+    HidesRestore,
+    /// A base serves the moments at which it was still being read (breaks H6).
+    TrustsBaseEarly,
 }
 
 impl Mutation {

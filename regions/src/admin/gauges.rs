@@ -24,6 +24,7 @@ const STOPPED: &str = "quorate_replica_stopped";
 const UNAPPLIED: &str = "quorate_replica_unapplied";
 const DISK: &str = "quorate_replica_disk_used_ratio";
 const SCRUB_AGE: &str = "quorate_replica_scrub_age_seconds";
+const ARCHIVE_AGE: &str = "quorate_archive_age_seconds";
 const PROBLEMS: &str = "quorate_problems";
 
 /// Updates the gauges as long as this is polled.
@@ -57,7 +58,14 @@ pub(crate) async fn update(node: AdminNode) {
         SCRUB_AGE,
         "Time since all pages of this node's replica were last found whole."
     );
+    describe_gauge!(
+        ARCHIVE_AGE,
+        "The age of the newest moment that the archive can restore."
+    );
     loop {
+        if let Some(journal) = node.parts().ok().and_then(|it| it.backups.journal.as_ref()) {
+            gauge!(ARCHIVE_AGE).set(journal.alert_age());
+        }
         if let Some(replica) = node.replica() {
             gauge!(SCRUB_AGE).set(replica.unchecked_for());
         }

@@ -29,6 +29,8 @@ pub(crate) struct JsonStatus {
     pub(crate) singletons: Vec<JsonSingleton>,
     #[serde(default)]
     pub(crate) settling: Vec<JsonSettling>,
+    /// The age of the newest moment that the archive can restore.
+    pub(crate) archive_age_ms: Option<u64>,
 }
 
 /// A region that settles after a change of the set of regions.
@@ -142,7 +144,7 @@ pub(crate) struct JsonPlannedMove {
 }
 
 /// Returns a time in milliseconds.
-fn ms(time: Duration) -> u64 {
+pub(super) fn ms(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
@@ -209,6 +211,7 @@ impl From<&Status> for JsonStatus {
             members: members.collect(),
             singletons: singletons.collect(),
             settling: Vec::new(),
+            archive_age_ms: None,
         }
     }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use super::inspector::{INSPECTOR, Inspector};
-use super::json::{JsonMove, JsonSettling, JsonStatus, recovery_of};
+use super::json::{JsonMove, JsonSettling, JsonStatus, ms, recovery_of};
 use super::{names, recorder, tree};
 use crate::access::{Principal, Right, WatchedAccess};
 use crate::backup::node::NodeBackups;
@@ -164,6 +164,8 @@ impl AdminNode {
         }
         let mut answer = JsonStatus::from(&*status);
         answer.records = Some(self.parts()?.keeps_records);
+        let journal = self.parts()?.backups.journal.as_ref();
+        answer.archive_age_ms = journal.and_then(|it| it.age()).map(ms);
         let may_import = status.config > ConfigVersion::FIRST || status.regions.len() > 1;
         let answering = status.regions.iter().filter(|it| it.answers && may_import);
         let asked: Vec<_> = answering.map(|it| &it.region).collect();

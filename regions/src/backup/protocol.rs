@@ -1,4 +1,4 @@
-//! The requests of the commands `backup` and `restore` to a node, and their answers.
+//! The requests of the commands `backup`, `restore` and `archive` to a node, and their answers.
 //!
 //! They travel as postcard, so variants may only be appended, and fields must stay as they are.
 
@@ -11,7 +11,9 @@ use quorate::SaveError;
 use serde::{Deserialize, Serialize};
 
 use crate::access::{AuditedAction, Right};
+pub(crate) use crate::id::Part;
 use crate::id::{SHARDS, shard_of};
+use crate::journal::{ArchiveItem, ArchiveReport, JournalRequest, Tick};
 use crate::lease::{RegionSet, STATE_BYTES_MAX, State};
 use crate::records::WallTime;
 use crate::sharding::KEY_BYTES_MAX;
@@ -54,6 +56,34 @@ pub(crate) enum BackupRequest {
     EndHold { part: Part, abandons: bool },
     /// [`TypeReport`]. The values have one type.
     Check(Part, ValueKind, Vec<State>),
+    /// [`JournalPage`](crate::journal::JournalPage). No release before 0.1.4 knows this request or
+    /// the following ones.
+    Journal(JournalRequest),
+    /// [`BasePage`].
+    Base(Part, BasePosition),
+    /// `()`. A node without a journal refuses it.
+    Archived(Option<ArchiveReport>),
+}
+
+/// The start of a page of a base.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct BasePosition {
+    pub(crate) key: String,
+    /// The spaces of that key whose rows are left, the next one last. Without any, the page begins
+    /// with a record.
+    pub(crate) spaces: Vec<u128>,
+    /// The first row that is left in the next space.
+    pub(crate) row: Bytes,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct BasePage {
+    pub(crate) epoch: u64,
+    /// The holder's ticks before and after it has read the page.
+    pub(crate) began: Tick,
+    pub(crate) ended: Tick,
+    pub(crate) items: Vec<ArchiveItem>,
+    pub(crate) next: Option<BasePosition>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -91,14 +121,6 @@ pub(crate) enum BackupError {
     /// The same request may succeed later.
     Transient(String),
     Refused(String),
-}
-
-/// The data under one lease: a shard of a name, or a singleton with the number 0.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Part {
-    /// The name with its scope and its place.
-    pub(crate) name: String,
-    pub(crate) shard: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -218,6 +240,8 @@ impl BackupRequest {
                     AuditedAction::new("backup", &part.name).key(key),
                 )
             }
+            Self::Journal(_) => (Right::Read, AuditedAction::new("archive", "")),
+            Self::Base(part, _) => (Right::Read, AuditedAction::new("archive", &part.name)),
             Self::Pause(..) => (
                 Right::Read,
                 AuditedAction::new("backup", "").detail("pause"),
@@ -251,6 +275,7 @@ impl BackupRequest {
             | Self::Close(_)
             | Self::Reads(..)
             | Self::Holds
+            | Self::Archived(_)
             | Self::Check(..) => return None,
         };
         Some((right, action.repeating()))
@@ -264,6 +289,13 @@ impl NameKind {
         } else {
             SHARDS as usize
         }
+    }
+
+    pub(crate) fn parts_of(self, name: &str) -> impl Iterator<Item = Part> {
+        (0..self.parts()).map(|shard| Part {
+            name: name.to_owned(),
+            shard,
+        })
     }
 
     pub(crate) fn shard_of(self, key: &str) -> usize {

@@ -35,6 +35,12 @@ pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
     for problem in &status.problems {
         printer.bad(format_args!("- {problem}"));
     }
+    if let Some(age) = status.archive_age_ms {
+        printer.line(format_args!(
+            "The newest moment that the archive can restore is {} s old.",
+            age / 1_000
+        ));
+    }
     let regions: Vec<_> = status
         .regions
         .iter()

@@ -1,6 +1,7 @@
 //! Durations as text: `"4s"`, `"400ms"`.
 //!
-//! A duration is a whole number with the unit `ms`, `s`, `m` or `h`, without fractions or sums.
+//! A duration is a whole number with the unit `ms`, `s`, `m`, `h` or `d`, without fractions or
+//! sums.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,6 +16,7 @@ pub(super) fn parse(text: &str) -> Option<Duration> {
         "s" => 1000,
         "m" => 60 * 1000,
         "h" => 60 * 60 * 1000,
+        "d" => 24 * 60 * 60 * 1000,
         _ => return None,
     };
     number.checked_mul(ms).map(Duration::from_millis)

@@ -83,8 +83,8 @@ use self::problem::Problems;
 pub use self::problem::{ConfigError, Origin, Problem};
 pub use self::problem_kind::ProblemKind;
 pub use self::schema::{
-    AdminConfig, ClusterConfig, DiscoveryConfig, FormationConfig, NodeConfig, PostgresConfig,
-    RegionConfig, SingletonConfig, Timings, TlsConfig,
+    AdminConfig, ArchiveConfig, ClusterConfig, DiscoveryConfig, FormationConfig, NodeConfig,
+    PostgresConfig, RegionConfig, SingletonConfig, Timings, TlsConfig,
 };
 pub(crate) use self::section::RegionSection;
 #[cfg(test)]

@@ -25,7 +25,7 @@ use super::stores::PlaceRegions;
 use super::values::{
     boolean, count, dns_name, dns_patterns, duration, epoch, failback, goal, group, host_port,
     host_ports, integer, listener, name, name_patterns, names, node_names, overrun, path, places,
-    scope, socket_addrs, store, voters, word,
+    scope, socket_addrs, store, text, voters, word,
 };
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 use crate::id::{ClusterName, Epoch, NodeName, RaftGroupId, RegionName, SingletonScope};
@@ -39,11 +39,12 @@ pub(super) const ROOT: &[&str] = &[
     "tls",
     "admin",
     "postgres",
+    "archive",
     "regions",
     "singletons",
 ];
 /// Sections with fixed names, and their keys.
-pub(super) const SECTIONS: [(&str, &[&str]); 7] = [
+pub(super) const SECTIONS: [(&str, &[&str]); 8] = [
     ("cluster", ClusterKeys::NAMES),
     ("node", NodeKeys::NAMES),
     ("timings", TimingKeys::NAMES),
@@ -51,6 +52,7 @@ pub(super) const SECTIONS: [(&str, &[&str]); 7] = [
     ("tls", TlsKeys::NAMES),
     ("admin", AdminKeys::NAMES),
     ("postgres", PostgresKeys::NAMES),
+    ("archive", ArchiveKeys::NAMES),
 ];
 
 section! {
@@ -255,6 +257,26 @@ section! {
         connections: u16 = { integer in 1..=1_024, default 8 },
         /// How long a request is tried while the database fails or is silent.
         timeout: Duration = { duration in "100ms"..="10m", default "4s" },
+    }
+}
+
+section! {
+    /// `[archive]`. A node with this section keeps a journal for `quorate archive run`, and needs
+    /// the feature `admin` of this crate. It opens neither the archive nor the key file.
+    #[non_exhaustive]
+    pub struct ArchiveConfig from ArchiveKeys in "[archive]" {
+        /// The place of the archive: `s3://BUCKET/PREFIX`, or the path of a folder.
+        url: String = { text, required, example "s3://shop-archive/prod" },
+        /// A file with the keys of the archive, one in each line. The first one encrypts.
+        key_file: PathBuf = { path, required, example "/etc/shop/archive-key" },
+        /// How long a moment can be restored.
+        keep: Duration = { duration in "1m"..="3660d", default "30d" },
+        /// The address of an S3 server that is not Amazon's.
+        endpoint: Option<String> = { text, optional, example "https://s3.example.com" },
+        /// Whether the command asks the machine's metadata service for the credentials of S3.
+        instance_role: bool = { boolean, default false, example true },
+        /// The memory in which each node keeps its newest saves for the archive, in MiB.
+        journal_mib: u16 = { integer in 1..=16_384, default 64 },
     }
 }
 

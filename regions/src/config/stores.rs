@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use super::checked::Config;
 use super::read::Section;
-use super::schema::{PostgresConfig, SingletonKeys};
+use super::schema::{ArchiveConfig, PostgresConfig, SingletonKeys};
 use super::words::{Failback, StoreKind};
 use crate::id::{AttachedText, Attachment, PlaceName, RegionName, ResourceName};
 
@@ -39,6 +39,7 @@ pub(super) type PlaceRegions = BTreeMap<PlaceName, Vec<RegionName>>;
 #[derive(Clone, PartialEq)]
 pub(super) struct LaterSettings {
     pub(super) stores: StoresConfig,
+    pub(super) archive: Option<ArchiveConfig>,
     /// `failback_after`, for the names that have this key.
     pub(super) failback_after: BTreeMap<ResourceName, Duration>,
     /// The names whose sections have no `home`.
@@ -70,6 +71,7 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
         postgres: None,
         names: BTreeMap::new(),
     },
+    archive: None,
     failback_after: BTreeMap::new(),
     default_homes: BTreeSet::new(),
     places: BTreeMap::new(),
@@ -90,6 +92,11 @@ impl Config {
     /// They have no field. [`Config::builder`] sets both in Rust.
     pub fn stores(&self) -> &StoresConfig {
         &self.later().stores
+    }
+
+    /// Returns the section `[archive]`, which has no field.
+    pub fn archive(&self) -> Option<&ArchiveConfig> {
+        self.later().archive.as_ref()
     }
 
     /// Returns `failback_after` of `[singletons.NAME]`: how long a preferred region must have been

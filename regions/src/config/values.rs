@@ -63,6 +63,10 @@ pub(super) fn duration(field: &Field, range: RangeInclusive<&str>) -> Option<Dur
     }
 }
 
+pub(super) fn text(field: &Field) -> Option<String> {
+    field.text().map(str::to_owned)
+}
+
 pub(super) fn path(field: &Field) -> Option<PathBuf> {
     field.text().map(PathBuf::from)
 }

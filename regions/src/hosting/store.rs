@@ -10,6 +10,7 @@ use tokio::sync::oneshot;
 
 use crate::cluster_time::ClusterTime;
 use crate::id::Epoch;
+use crate::journal::LeaseJournal;
 use crate::lease::{STATE_BYTES_MAX, State};
 use crate::os::clock::ValidityCell;
 use crate::rpc::OwnReplica;
@@ -63,6 +64,7 @@ pub(crate) struct LeaseStore {
     pub(crate) queue: Arc<AdmissionQueue>,
     /// `None` for a shard, whose state is its marker.
     pub(crate) rows: Option<Arc<dyn StateRows>>,
+    pub(crate) journal: Option<Arc<LeaseJournal>>,
     /// Set when an operator stops the actor, whose end is no failure then.
     pub(crate) operator_stop: OnceLock<()>,
     pub(crate) hold: Arc<LeaseHold>,
@@ -77,7 +79,7 @@ impl LeaseStore {
         clock: ClusterTime,
         starts: Arc<StartNotes>,
         (problems, queue): (Arc<LeaseProblems>, Arc<AdmissionQueue>),
-        rows: Option<Arc<dyn StateRows>>,
+        (rows, journal): (Option<Arc<dyn StateRows>>, Option<Arc<LeaseJournal>>),
         form: &'static HoldForm,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
@@ -90,6 +92,7 @@ impl LeaseStore {
             problems,
             queue,
             rows,
+            journal,
             operator_stop: OnceLock::new(),
             send: Arc::new(send),
         }

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use super::{PlaceName, ResourceId, ResourceName, hash};
 
 /// The number of shards of each name. Nodes that divide keys differently would run two actors for a
@@ -15,6 +17,27 @@ pub(crate) const SHARDS: u64 = 64;
 const SHARD_SUFFIX: &str = ".shard-";
 /// Stands between a name and its place in the name of a shard.
 const PLACE_SUFFIX: &str = ".at-";
+
+/// The data under one lease: a shard of a name, or a singleton with the number 0.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Part {
+    /// The name with its scope and its place.
+    pub(crate) name: String,
+    pub(crate) shard: usize,
+}
+
+impl Part {
+    pub(crate) fn of(resource: &ResourceId, is_shard: bool) -> Self {
+        let name = resource.to_string();
+        match ShardName::parse(&name).filter(|_| is_shard) {
+            Some(shard) => Self {
+                name: shard.label(),
+                shard: shard.number as usize,
+            },
+            None => Self { name, shard: 0 },
+        }
+    }
+}
 
 /// The name of a shard, taken apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

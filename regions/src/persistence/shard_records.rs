@@ -341,6 +341,10 @@ impl ShardRecords {
     /// Reads a record, and ends its lifetime unless its actor runs. The caller has the key's lock.
     async fn read_live(&self, layout: &StoreLayout, key: &str) -> Result<LoadedRecord, SaveError> {
         let loaded = self.read(layout, key, layout.map.is_some()).await?;
+        // The record may be that of a save which was left in doubt (H2).
+        if let Some(journal) = &self.backend.rows().journal {
+            journal.note_load(key, loaded.record.as_ref());
+        }
         if self.running.has(key) {
             return Ok(loaded);
         }
@@ -399,6 +403,8 @@ impl ShardRecords {
         self.problems().set(ActorProblem::LargeState, key, large);
         let is_delete = record.is_none();
         let hides = layout.source.is_some() && !Mutation::DeletesWithoutBlank.is_planted();
+        let journal = self.backend.rows().journal.as_ref();
+        let unnoted = journal.map(|it| it.begin_save(key, record.as_ref()));
         let saving = match record {
             Some(record) if facts.only_removes => layout.store.save_removals(key, record),
             record => layout.store.save(key, record.or_else(|| hides.then(blank))),
@@ -409,6 +415,9 @@ impl ShardRecords {
         }
         Ok(async move {
             saving.await?;
+            if let Some(unnoted) = unnoted {
+                unnoted.confirm();
+            }
             if is_delete {
                 self.problems().note_deletion(key);
             }

@@ -47,9 +47,9 @@ pub(crate) use member_facts::MemberFacts;
 pub(crate) use note::{MemberNote, other_settings};
 #[cfg(feature = "cli")]
 pub(crate) use problem_report::steers_terminal;
-pub(crate) use problem_report::{ProblemReport, Subject};
 #[cfg(feature = "admin")]
-pub(crate) use problem_report::{printable, without_users_text};
+pub(crate) use problem_report::without_users_text;
+pub(crate) use problem_report::{ProblemReport, Subject, printable};
 #[cfg(feature = "cli")]
 pub(crate) use problems::CHECK_NETWORK;
 pub(crate) use problems::catching_up;

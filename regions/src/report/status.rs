@@ -33,7 +33,8 @@ pub struct Status {
     /// The live members of all regions from which this node has a recent answer.
     pub members: Vec<MemberStatus>,
     /// A sentence for each node whose file has other settings than that of most nodes, for
-    /// the nodes whose access files differ, and for each revocation that only absent nodes hold.
+    /// the nodes whose access files differ, for each revocation that only absent nodes hold, and
+    /// for each archive that is behind.
     pub other_settings: Vec<String>,
     /// The singletons that are registered on this node.
     pub singletons: Vec<SingletonStatus>,

@@ -136,6 +136,7 @@ impl HostedName {
                 self.shards[number].clone(),
                 store.clock.clone(),
                 Arc::clone(&store.problems),
+                store.journal.clone(),
             ),
             name: Arc::clone(self),
             shard: self.shards[number].clone(),

@@ -5,7 +5,9 @@
 //! - `reading`: makes pages of a snapshot; `pause` marks the snapshots of one moment.
 //! - `writing`: fills new spaces, and then saves their records.
 //! - `holding`: keeps durable messages and reminders back meanwhile.
+//! - `archiving`: makes the pages of a base for an archive.
 
+mod archiving;
 mod holding;
 mod pause;
 mod reading;
@@ -31,6 +33,7 @@ use crate::format;
 use crate::format::FormatVersion;
 use crate::hosting::{HeldData, KEPT_BYTES_MAX, SingletonHost};
 use crate::id::{ResourceId, name_of};
+use crate::journal::NodeJournal;
 use crate::lease::RegionSet;
 use crate::persistence::{record_of, stored};
 use crate::records::WallTime;
@@ -47,6 +50,7 @@ pub(crate) struct NodeBackups {
     room: Arc<Semaphore>,
     runs: CommandRuns,
     pause: Mutex<Option<OpenPause>>,
+    pub(crate) journal: Option<Arc<NodeJournal>>,
 }
 
 /// The knowledge that a node has from its region.
@@ -66,7 +70,11 @@ struct HostedParts {
 
 impl NodeBackups {
     /// The shards of each name must be in the order of their numbers.
-    pub(crate) fn new(config: &Config, resources: &[RegisteredResource]) -> Self {
+    pub(crate) fn new(
+        config: &Config,
+        resources: &[RegisteredResource],
+        journal: Option<Arc<NodeJournal>>,
+    ) -> Self {
         let mut names = BTreeMap::new();
         for it in resources.iter().filter(|it| it.host.can_host()) {
             let (name, kind) = match (it.host.is_shard(), it.host.has_children()) {
@@ -91,6 +99,7 @@ impl NodeBackups {
             room: Arc::new(Semaphore::new(KEPT_BYTES_MAX)),
             runs: CommandRuns::default(),
             pause: Mutex::default(),
+            journal,
         }
     }
 
@@ -247,6 +256,15 @@ impl NodeBackups {
                 encoded(self.end_hold(run, &part, abandons).await)
             }
             BackupRequest::Check(part, kind, values) => encoded(self.check(&part, &kind, values)),
+            BackupRequest::Journal(page) => encoded(Ok(self.journal()?.page(run, page).await)),
+            BackupRequest::Base(part, position) => encoded(self.base_page(&part, position).await),
+            BackupRequest::Archived(report) => {
+                let journal = self.journal()?;
+                if let Some(report) = report {
+                    journal.note_report(report);
+                }
+                encoded(Ok(()))
+            }
         }
     }
 }

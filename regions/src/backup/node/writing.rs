@@ -179,7 +179,13 @@ async fn save_records(
         }
         records.push((key, record));
     }
-    let results = data.actors.restore(records, rules.replaces).await;
+    // The rows of a restore pass no tail, so the journal lacks them.
+    let interrupt = || data.state.journal.iter().for_each(|it| it.interrupt());
+    interrupt();
+    let results = Arc::clone(&data.actors)
+        .restore(records, rules.replaces)
+        .await;
+    interrupt();
     drop(reserved);
     report.extend(
         results

@@ -16,8 +16,8 @@ use super::problem_kind::ProblemKind;
 use super::raw::Raw;
 use super::read::Section;
 use super::schema::{
-    AdminConfig, AdminKeys, ClusterConfig, ClusterKeys, FormationKeys, NodeKeys, PostgresConfig,
-    PostgresKeys, ROOT, SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
+    AdminConfig, AdminKeys, ArchiveKeys, ClusterConfig, ClusterKeys, FormationKeys, NodeKeys,
+    PostgresConfig, PostgresKeys, ROOT, SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
 };
 use super::stores::{LaterSettings, PlaceRegions, UNSET};
 use super::values::places_by;
@@ -55,6 +55,8 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
     let node = node::check(node_keys, &regions, has_tls, host_name);
     let singletons = singletons(&root.section("singletons"), &regions, &mut later);
     later.stores.postgres = postgres(&root, &later.stores.names);
+    let archive = root.get("archive", "an [archive] section");
+    later.archive = archive.and_then(|field| ArchiveKeys::of(&field.section()?).read());
     root.allow_only(ROOT);
     let mut config = Config {
         cluster: cluster?,

@@ -324,6 +324,9 @@ impl Cluster {
         self.begin_to_stop();
         self.exchange.stop();
         self.hand_over(true).await;
+        if let Some(journal) = &self.node.journal {
+            journal.hand_in().await;
+        }
         remove_will();
         drop(self.hosts);
         let stopped = self.node.stop().await;

@@ -65,7 +65,7 @@ impl Admin {
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
             keeps_records: config.keeps_records(),
-            backups: crate::backup::node::NodeBackups::new(config, resources),
+            backups: crate::backup::node::NodeBackups::new(config, resources, node.journal.clone()),
             access: node.access.clone(),
             regions: Arc::downgrade(&node.regions),
             process: crate::id::ProcessId::new(&node.own_node.name, crate::os::random::u64()),
@@ -86,6 +86,10 @@ impl Admin {
     ) -> Result<Self, JoinError> {
         if config.admin.is_some() {
             let why = "[admin] needs the feature `admin` of quorate-regions; add it to the program, or remove the section";
+            return Err(JoinError::Config(why));
+        }
+        if config.archive().is_some() {
+            let why = "[archive] needs the feature `admin` of quorate-regions; add it to the program, or remove the section";
             return Err(JoinError::Config(why));
         }
         Ok(Self::default())

@@ -25,7 +25,7 @@ pub(super) use self::waiting::{warn_of_other_regions, with_warnings};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate::host::{SchemaFile, erased};
+use quorate::host::{SchemaFile, SharedTick, erased};
 use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
@@ -38,7 +38,9 @@ use crate::controller::{
 };
 use crate::hosting::{NodeProblems, StartNotes};
 use crate::id::{ConfigVersion, MemberName, ProcessId};
+use crate::journal::NodeJournal;
 use crate::lease::{ClockRole, Drift, RegionSet};
+use crate::mutations::Mutation;
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::os::thread::Thread;
@@ -74,6 +76,7 @@ pub(crate) struct NodeRuntime {
     starts: Arc<StartNotes>,
     pub(crate) app: System,
     pub(crate) clock: ClusterTime,
+    pub(super) journal: Option<Arc<NodeJournal>>,
     lease: System,
     pub(super) own_node: OwnNode,
     connections: Connections,
@@ -139,6 +142,8 @@ impl NodeRuntime {
         };
         let replica_thread = Thread::start("quorate-replica").map_err(JoinError::Thread)?;
         let lease_thread = Thread::start("quorate-lease").map_err(JoinError::Thread)?;
+        // A node without `[archive]` carries the ticks of the others too.
+        let tick = SharedTick::default();
         let system = |handle: &tokio::runtime::Handle, label| {
             let _entered = handle.enter();
             let system = System::builder(label)
@@ -146,6 +151,9 @@ impl NodeRuntime {
                 .parsed_schemas(schemas.clone())
                 .start();
             system.relax_pings(SESSIONS_FEW, IDLE_PAUSE);
+            if !Mutation::CarriesNoTicks.is_planted() {
+                system.share_tick(tick.clone());
+            }
             system
         };
         let store = system(replica_thread.handle(), STORE);
@@ -270,6 +278,7 @@ impl NodeRuntime {
             process,
             dead_process,
             starts,
+            journal: (config.archive()).map(|it| NodeJournal::new(it, tick, clock.clone())),
             clock,
             lease,
             own_node,
@@ -374,6 +383,7 @@ impl NodeRuntime {
         let (time, manager) = (self.clock.clone(), sender.clone());
         let mut actors =
             HostedActors::new(problems, sessions, time, starts, manager, stores, replica);
+        actors.journal.clone_from(&self.journal);
         let is_known = |name: &String| name == "*" || singletons.iter().any(|it| it.name == name);
         let paused = config.paused().iter().cloned().partition(is_known);
         let own = NodeFacts {
@@ -399,6 +409,7 @@ impl NodeRuntime {
             records: self.stores.regions.clone(),
             starts: Arc::clone(&self.starts),
             clock: self.clock.clone(),
+            journal: self.journal.clone(),
             disk: OwnDisk::clone(&self.disk),
             regions: regions.clone(),
             tls: self.connections.credentials.tls(),

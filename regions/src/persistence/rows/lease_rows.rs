@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use crate::cluster_time::ClusterTime;
 use crate::hosting::{BackupSnapshot, BackupSnapshots, LeaseProblems};
 use crate::id::ResourceId;
+use crate::journal::LeaseJournal;
 use crate::persistence::Stores;
 use crate::records::WallTime;
 use crate::report::ActorProblem;
@@ -28,6 +29,7 @@ pub(crate) struct LeaseRows {
     pub(super) resource: ResourceId,
     pub(super) clock: ClusterTime,
     pub(in crate::persistence) snapshots: BackupSnapshots,
+    pub(in crate::persistence) journal: Option<Arc<LeaseJournal>>,
     problems: Arc<LeaseProblems>,
     is_wanted: watch::Sender<bool>,
     work: Mutex<RowWork>,
@@ -61,11 +63,13 @@ impl LeaseRows {
         resource: ResourceId,
         clock: ClusterTime,
         problems: Arc<LeaseProblems>,
+        journal: Option<Arc<LeaseJournal>>,
     ) -> Self {
         Self {
             stores,
             resource,
             clock,
+            journal,
             problems,
             snapshots: BackupSnapshots::default(),
             is_wanted: watch::Sender::default(),

@@ -161,6 +161,9 @@ impl StateRows for SingletonRows {
     }
 
     fn note_load(self: Arc<Self>, state: Option<&StoredState>) -> Task<()> {
+        if let Some(journal) = &self.rows.journal {
+            journal.note_load("", Some(&record_of(state.cloned(), None)));
+        }
         self.confirm(self.next_state(state));
         let is_new = state.is_none() && self.is_stateful;
         Box::pin(async move {
@@ -172,7 +175,14 @@ impl StateRows for SingletonRows {
 
     fn begin_save(self: Arc<Self>, state: Option<&StoredState>) -> Box<dyn FnOnce() + Send> {
         let next = self.next_state(state);
-        Box::new(move || self.confirm(next))
+        let journal = self.rows.journal.as_ref();
+        let unnoted = journal.map(|it| it.begin_save("", Some(&record_of(state.cloned(), None))));
+        Box::new(move || {
+            if let Some(unnoted) = unnoted {
+                unnoted.confirm();
+            }
+            self.confirm(next);
+        })
     }
 
     fn run(self: Arc<Self>, replica: OwnReplica) -> Task<()> {

@@ -8,7 +8,7 @@ use quorate::Lease;
 use quorate::host::erased;
 use quorate::remote::ActorAddress;
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
 use crate::cluster_time::ClusterTime;
@@ -17,7 +17,8 @@ use crate::hosting::{
     HoldForm, LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes,
     StoreRequest, Task,
 };
-use crate::id::{Epoch, ResourceId};
+use crate::id::{Epoch, Part, ResourceId};
+use crate::journal::{LeaseJournal, NodeJournal};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
 use crate::persistence::{LeaseRows, Marker, SingletonRows, Stores};
@@ -44,6 +45,7 @@ pub(crate) struct HostedActors {
     stores: Weak<Stores>,
     replica: OwnReplica,
     pub(super) problems: NodeProblems,
+    pub(crate) journal: Option<Arc<NodeJournal>>,
 }
 
 /// A singleton or a shard that the program has registered.
@@ -62,6 +64,7 @@ struct Hosted {
     host: Arc<dyn SingletonHost>,
     /// The lease as the actor has it, with its cell.
     lease: Option<(Lease, Arc<ValidityCell>)>,
+    journal: Option<Arc<LeaseJournal>>,
     /// The task that redirects the ref and then watches the session. Dropping it aborts the task.
     redirect: Option<JoinSet<()>>,
     /// The actor that the holder of this epoch has named, until a redirection has tried it.
@@ -95,6 +98,7 @@ impl HostedActors {
             manager,
             stores,
             replica,
+            journal: None,
         }
     }
 
@@ -133,6 +137,7 @@ impl HostedActors {
         let hosted = Hosted {
             host,
             lease: None,
+            journal: None,
             redirect: None,
             addressed: None,
         };
@@ -162,9 +167,19 @@ impl HostedActors {
                 hosted.lease = Some((lease.clone(), Arc::clone(&cell)));
                 let clock = self.clock.of(&resource);
                 let problems = self.problems.begin_lease(&resource, host.is_shard());
+                let reporter = Reporter(self.manager.clone(), resource.clone(), epoch);
+                let journal = (self.journal.as_ref())
+                    .map(|it| reporter.begin_journal(it, host.is_shard(), &cell));
+                hosted.journal.clone_from(&journal);
                 let rows = (!host.is_shard()).then(|| {
                     let (stores, problems) = (Weak::clone(&self.stores), Arc::clone(&problems));
-                    let rows = LeaseRows::new(stores, resource.clone(), clock.clone(), problems);
+                    let rows = LeaseRows::new(
+                        stores,
+                        resource.clone(),
+                        clock.clone(),
+                        problems,
+                        journal.clone(),
+                    );
                     Arc::new(SingletonRows::new(
                         rows,
                         epoch,
@@ -178,7 +193,6 @@ impl HostedActors {
                     &HoldForm::OF_SINGLETON
                 };
                 let replica = self.replica.clone();
-                let reporter = Reporter(self.manager.clone(), resource, epoch);
                 // The pause begins here, so that it hears the next command.
                 let (pause, starts) = (host.pause(&self.starts), Arc::clone(&self.starts));
                 self.user.spawn(erased(async move {
@@ -189,7 +203,7 @@ impl HostedActors {
                             clock,
                             starts,
                             (problems, queue),
-                            rows,
+                            (rows, journal),
                             form,
                             send,
                         );
@@ -225,6 +239,9 @@ impl HostedActors {
             HostCommand::Close => {
                 if let Some((_, cell)) = hosted.lease.take() {
                     cell.end();
+                }
+                if let Some(journal) = hosted.journal.take() {
+                    journal.end();
                 }
                 self.problems.end_lease(&resource);
                 host.clear_location();
@@ -291,6 +308,29 @@ impl HostedActors {
 }
 
 impl Reporter {
+    /// Begins the journal of the lease, and asks the manager for the lease before it.
+    fn begin_journal(
+        &self,
+        node: &Arc<NodeJournal>,
+        is_shard: bool,
+        cell: &Arc<ValidityCell>,
+    ) -> Arc<LeaseJournal> {
+        let journal = node.begin_lease((Part::of(&self.1, is_shard), self.2.0), Arc::clone(cell));
+        let (done, previous) = oneshot::channel();
+        let asked = self.send(LeaseEvent::PreviousEpoch(done.into()));
+        let (own, cell) = (Arc::clone(&journal), Arc::clone(cell));
+        tokio::spawn(erased(async move {
+            asked.await;
+            // Once this lease has ended, the manager would answer that there was none before it.
+            if let Ok(previous) = previous.await
+                && !cell.was_ended()
+            {
+                own.set_predecessor(previous);
+            }
+        }));
+        journal
+    }
+
     fn into_store_sender(self) -> impl Fn(StoreRequest) -> Task<()> {
         move |request| {
             Box::pin(self.send(match request {

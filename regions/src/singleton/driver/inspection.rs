@@ -12,6 +12,7 @@ use crate::cluster_time::ClusterTime;
 use crate::config::SurvivalGoal;
 use crate::hosting::StartNotes;
 use crate::id::RegionName;
+use crate::journal::NodeJournal;
 use crate::lease::{RegionSet, Time, Timing};
 use crate::persistence::QuorumStore;
 use crate::replica::Replica;
@@ -37,6 +38,7 @@ pub(crate) struct NodeWatches {
     pub(crate) records: QuorumStore,
     pub(crate) starts: Arc<StartNotes>,
     pub(crate) clock: ClusterTime,
+    pub(crate) journal: Option<Arc<NodeJournal>>,
     pub(crate) disk: OwnDisk,
     pub(crate) regions: KnownRegions,
     pub(crate) tls: Option<Tls>,
@@ -102,6 +104,7 @@ impl Inspection {
         let live = live.map(|(region, node)| format!("{region}/{node}"));
         let absent = absent_revocations(&self.node.access.revocations().table, &live.collect());
         status.other_settings.extend(absent);
+        (status.other_settings).extend(self.node.journal.iter().flat_map(|it| it.problems()));
         Status {
             role,
             unapplied: replica.as_ref().map_or(0, Replica::unapplied),

@@ -13,7 +13,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 static COUNTER: Name<Counter> = Name::new("counter");
-const FIELDS: [&str; 29] = [
+const FIELDS: [&str; 30] = [
+    "archive_age_ms",
     "address",
     "answers",
     "configuration",

@@ -17,7 +17,13 @@ pub(super) fn unused() -> Arc<LeaseRows> {
     let (scope, name) = (Scope::Global, "carts.shard-0".parse().expect("a name"));
     let clock = ClusterTime::new(["east".parse().expect("a name")], watch::Sender::default());
     let shard = ResourceId { scope, name };
-    Arc::new(LeaseRows::new(Weak::new(), shard, clock, no_problems()))
+    Arc::new(LeaseRows::new(
+        Weak::new(),
+        shard,
+        clock,
+        no_problems(),
+        None,
+    ))
 }
 
 pub(super) fn page_of(all: &BTreeMap<String, Record>, range: KeyRange) -> RecordPage {

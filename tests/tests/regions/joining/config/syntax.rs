@@ -163,7 +163,7 @@ fn columns_count_characters() {
         .collect::<Vec<_>>(),
         [
             "regions.toml:1:1: ü: no such key; write instead: one of cluster, node, timings, formation, tls, admin, \
-             postgres, regions, singletons",
+             postgres, archive, regions, singletons",
             "regions.toml:2:13: regions.ä: \"ä\" is not a name; write instead: \
              1 to 63 of a-z, 0-9 and '-', with a letter or digit first and last"
         ]

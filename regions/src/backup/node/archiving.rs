@@ -1,0 +1,192 @@
+//! Makes the pages of a base for `quorate archive run` (H6).
+//!
+//! A base needs no snapshot, because its reader lays the journal over it. So the node keeps nothing
+//! between two pages, and saves go on as if there were no base.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{StreamExt as _, stream};
+use quorate::host::{RowRange, SpaceId};
+use quorate::{SaveError, StoredState};
+use tokio::time::Instant;
+
+use super::NodeBackups;
+use crate::backup::protocol::{BackupError, BasePage, BasePosition, NameKind, Part};
+use crate::hosting::BackupSource;
+use crate::journal::{ArchiveItem, ItemId, ItemValue, NodeJournal};
+use crate::persistence::{is_blank, stored};
+use crate::records::{PAGE_KEYS_MAX, Record, RecordPage, WallTime};
+
+/// The size, and the time of reading, from which a page takes no further actor.
+const PAGE_BYTES: usize = 2 << 20;
+const PAGE_TIME: Duration = Duration::from_secs(2);
+/// The size from which the rows of one actor go on in the next page.
+const ROWS_BYTES: usize = 512 << 10;
+/// The most actors whose rows are read at once.
+const ACTORS_MAX: usize = 8;
+/// A key that is greater than that of each row.
+const ROWS_END: &[u8] = &[0xff; 10];
+
+/// The items of one actor, and the position of its further rows.
+type ActorItems = (Vec<ArchiveItem>, Option<BasePosition>);
+
+impl NodeBackups {
+    pub(super) fn journal(&self) -> Result<&NodeJournal, BackupError> {
+        self.journal.as_deref().ok_or_else(no_journal)
+    }
+
+    pub(super) async fn base_page(
+        &self,
+        part: &Part,
+        position: BasePosition,
+    ) -> Result<BasePage, BackupError> {
+        let data = self.held(part)?;
+        let journal = data.state.journal.as_ref().ok_or_else(no_journal)?;
+        let tick = || {
+            let tick = journal
+                .whole_tick()
+                .filter(|_| !data.state.hold.actors.is_held());
+            tick.ok_or_else(|| BackupError::Transient("a restore is changing it".to_owned()))
+        };
+        let began = tick()?;
+        let (items, next) = if position.spaces.is_empty() {
+            let store = Arc::clone(&data.store);
+            let page = match self.names[&part.name].kind {
+                NameKind::Singleton => {
+                    journal.repeat_singleton();
+                    RecordPage {
+                        records: vec![(String::new(), store.record_of_key(String::new()).await?)],
+                        ..RecordPage::default()
+                    }
+                }
+                // An expired state stays in the base until the journal has its deletion.
+                _ => store.records_from(position.key, WallTime(0)).await?,
+            };
+            read_actors(&data.store, part, page).await?
+        } else {
+            let (id, next_key) = (
+                ItemId::of_actor(part, &position.key),
+                key_after(&position.key),
+            );
+            let (items, next) = read_rows(Arc::clone(&data.store), &id, position).await?;
+            (items, Some(next.unwrap_or(next_key)))
+        };
+        Ok(BasePage {
+            epoch: data.lease.epoch(),
+            began,
+            ended: tick()?,
+            items,
+            // The only key of a singleton is empty.
+            next: next.filter(|it| self.names[&part.name].kind.parts() > 1 || it.key.is_empty()),
+        })
+    }
+}
+
+async fn read_actors(
+    store: &Arc<dyn BackupSource>,
+    part: &Part,
+    page: RecordPage,
+) -> Result<ActorItems, SaveError> {
+    let (mut items, mut bytes, deadline) = (Vec::new(), 0, Instant::now() + PAGE_TIME);
+    let mut readers = Vec::new();
+    for (key, record) in page.records {
+        readers.push(read_actor(
+            Arc::clone(store),
+            ItemId::of_actor(part, &key),
+            record,
+        ));
+    }
+    let mut actors = stream::iter(readers).buffered(ACTORS_MAX);
+    while let Some(actor) = actors.next().await {
+        let (own, further_rows) = actor?;
+        bytes += own.iter().map(|(id, it)| id.size_with(it)).sum::<usize>();
+        items.extend(own);
+        if let Some((last, _)) = items.last()
+            && (further_rows.is_some() || bytes >= PAGE_BYTES || Instant::now() >= deadline)
+        {
+            let next = further_rows.unwrap_or_else(|| key_after(&last.key));
+            return Ok((items, Some(next)));
+        }
+    }
+    Ok((items, page.last.as_deref().map(key_after)))
+}
+
+async fn read_actor(
+    store: Arc<dyn BackupSource>,
+    id: ItemId,
+    mut record: Record,
+) -> Result<ActorItems, SaveError> {
+    let mut spaces = row_spaces(&record);
+    if !spaces.is_empty() {
+        // A page may have a save that gets lost, whose rows the journal could not take back. This
+        // load returns a confirmed record, and puts the changes in its tail into the journal.
+        record = Arc::clone(&store).record_of_key(id.key.clone()).await?;
+        spaces = row_spaces(&record);
+    }
+    if is_blank(&record) {
+        return Ok(ActorItems::default());
+    }
+    drop(id.split(&mut record));
+    let position = BasePosition {
+        key: id.key.clone(),
+        spaces,
+        row: Bytes::new(),
+    };
+    let (mut items, next) = read_rows(store, &id, position).await?;
+    items.insert(0, (id, ItemValue::Loaded(record)));
+    Ok((items, next))
+}
+
+async fn read_rows(
+    store: Arc<dyn BackupSource>,
+    id: &ItemId,
+    mut position: BasePosition,
+) -> Result<ActorItems, SaveError> {
+    let (mut items, mut bytes) = (Vec::new(), 0);
+    while let Some(&space) = position.spaces.last() {
+        if bytes >= ROWS_BYTES {
+            return Ok((items, Some(position)));
+        }
+        items.extend(position.row.is_empty().then(|| id.start_of_space(space)));
+        let range = RowRange {
+            from: std::mem::take(&mut position.row),
+            to: Bytes::from_static(ROWS_END),
+            is_reversed: false,
+            limit: PAGE_KEYS_MAX as u16,
+        };
+        let rows = Arc::clone(&store).rows_of_key(&id.key);
+        let page = rows.range(SpaceId(space), range.clone()).await?;
+        for (key, value) in page.rows {
+            let (id, value) = id.row(space, key, Some(value));
+            bytes += id.size_with(&value);
+            items.push((id, value));
+        }
+        match page.last.and_then(|it| range.after(&it)) {
+            Some(rest) => position.row = rest.from,
+            None => drop(position.spaces.pop()),
+        }
+    }
+    Ok((items, None))
+}
+
+/// Returns the spaces with rows, the one that comes first in an archive last.
+fn row_spaces(record: &Record) -> Vec<u128> {
+    let packed = (record.state.clone()).filter(|it| it.shape == StoredState::PACKED_SHAPE);
+    let spaces = packed.map(|it| stored(it).row_spaces()).unwrap_or_default();
+    let mut ids: Vec<_> = spaces.iter().map(|it| it.id.0).collect();
+    ids.sort_unstable_by(|a, b| b.cmp(a));
+    ids
+}
+
+fn key_after(key: &str) -> BasePosition {
+    BasePosition {
+        key: format!("{key}\0"),
+        ..BasePosition::default()
+    }
+}
+
+fn no_journal() -> BackupError {
+    BackupError::Refused("its file has no section [archive]; add that, and restart it".to_owned())
+}
