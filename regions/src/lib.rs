@@ -135,6 +135,7 @@
 //! groups       the members of groups on all nodes
 //! terminal     lines, tables and colours for the command
 //! backup       backups and restores; only its `client` uses `admin` and `node`
+//! archive      the command's side of an archive: follows, merges and reads it
 //! admin        answers operators and their command
 //! node         starts and stops all parts of a node; the types that a user holds
 //! cli          the command `quorate`
@@ -166,6 +167,8 @@
 mod access;
 #[cfg(feature = "admin")]
 mod admin;
+#[cfg(feature = "cli")]
+mod archive;
 mod backoff;
 #[cfg(feature = "admin")]
 mod backup;

@@ -178,6 +178,7 @@ fn what_decides_reads_no_clock_and_does_nothing() {
 fn only_the_command_and_the_clock_of_the_regions_read_a_wall_clock() {
     let rule: Rule = |source| {
         let readers = [
+            "archive",
             "backup/client",
             "certificates/peers",
             "cli",

@@ -7,8 +7,10 @@ use std::sync::Arc;
 use clap::Subcommand;
 
 use super::Exit;
+use super::archive::{self, ArchiveCommand};
 use super::cluster::connect;
 use crate::Config;
+use crate::archive::{ArchiveStore, extract};
 use crate::backup::client::arguments::{BackupArguments, RestoreArguments, Selection};
 use crate::backup::client::holders::Holders;
 use crate::backup::client::{contents, export, restore, take};
@@ -35,8 +37,11 @@ pub(super) enum BackupCommand {
         #[arg(long)]
         replies: bool,
     },
-    /// Save actors of a backup in the running cluster
+    /// Save actors of a backup, or of a moment of the archive, in the running cluster
     Restore(RestoreArguments),
+    /// Keep every save outside of the cluster, so that any moment can be restored
+    #[command(subcommand)]
+    Archive(ArchiveCommand),
 }
 
 /// Runs a command. Only those that ask the cluster need a `config`.
@@ -74,26 +79,49 @@ async fn outcome(
             if is_standard(&arguments.file) {
                 printer.reserve_for_data();
             }
-            let holders = holders(config, printer).await?;
+            let holders = holders(loaded(config, printer)?, printer).await?;
             let taken = take::backup(&holders, &arguments, printer).await;
             holders.end(taken.clone().unwrap_or_default()).await;
             taken
                 .map(drop)
                 .map_err(|why| format!("the backup has failed: {why}"))
         }
+        BackupCommand::Archive(command) => {
+            archive::outcome(command, loaded(config, printer)?, printer).await?
+        }
         BackupCommand::Restore(arguments) => {
-            let holders = holders(config, printer).await?;
-            let restored = restore::restore(&holders, arguments, printer).await;
+            let holders = holders(loaded(config, printer)?, printer).await?;
+            let restored = match arguments.moment.at {
+                Some(_) => restore_moment(&holders, arguments, printer).await,
+                None => restore::restore(&holders, arguments, printer).await,
+            };
             holders.end(BTreeSet::new()).await;
             restored
         }
     })
 }
 
-async fn holders(
-    config: Result<Config, ConfigError>,
+async fn restore_moment(
+    holders: &Arc<Holders>,
+    arguments: RestoreArguments,
+    printer: &mut Printer<'_>,
+) -> Result<(), String> {
+    let extracted = async {
+        let store = ArchiveStore::open(&holders.config)?;
+        let (moment, selection) = (&arguments.moment, &arguments.selection);
+        Ok(extract::backup_of(&store, moment, selection, None, printer).await?)
+    };
+    let file = extracted.await.map_err(restore::unchanged)?;
+    restore::restore_file(holders, arguments, file, printer).await
+}
+
+fn loaded(config: Result<Config, ConfigError>, printer: &mut Printer<'_>) -> Result<Config, Exit> {
+    config.map_err(|error| printer.fail(error))
+}
+
+pub(super) async fn holders(
+    config: Config,
     printer: &mut Printer<'_>,
 ) -> Result<Arc<Holders>, Exit> {
-    let config = config.map_err(|error| printer.fail(error))?;
     Ok(Holders::new(connect(&config, printer).await?, config))
 }

@@ -13,9 +13,10 @@
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
 //! - `keys`: the commands that act on one key; `messages` acts on many unsent messages.
 //! - `regions`: follows the addition and the removal of regions.
-//! - `backup`: takes, checks, exports and restores backups.
+//! - `backup`: takes, checks, exports and restores backups; `archive` keeps every save.
 
 mod answers;
+mod archive;
 mod arguments;
 mod backup;
 mod check;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, ValueEnum};
 
+use super::past_time::MomentArguments;
 use crate::backup::protocol::PAUSE_MAX;
 
 #[derive(Args)]
@@ -26,11 +27,7 @@ pub(crate) struct Selection {
 }
 
 #[derive(Args)]
-pub(crate) struct BackupArguments {
-    /// The file, or - for standard output
-    pub(crate) file: PathBuf,
-    #[command(flatten)]
-    pub(super) selection: Selection,
+pub(crate) struct RegionalNames {
     /// Take the names that are not regional
     #[arg(long)]
     pub(super) global: bool,
@@ -43,6 +40,16 @@ pub(crate) struct BackupArguments {
     /// Take everything, and so let regional names leave their regions
     #[arg(long, conflicts_with_all = ["global", "places", "regions"])]
     pub(super) all_regions: bool,
+}
+
+#[derive(Args)]
+pub(crate) struct BackupArguments {
+    /// The file, or - for standard output
+    pub(crate) file: PathBuf,
+    #[command(flatten)]
+    pub(super) selection: Selection,
+    #[command(flatten)]
+    pub(super) scope: RegionalNames,
     /// Take all actors at one moment; calls wait briefly for that
     #[arg(long)]
     pub(super) exact: bool,
@@ -59,10 +66,12 @@ pub(crate) struct BackupArguments {
 #[command(group(ArgGroup::new("chosen").args(["names", "all", "abandon"]).required(true).multiple(true)))]
 pub(crate) struct RestoreArguments {
     /// The backup, or - for standard input
-    #[arg(required_unless_present = "abandon")]
+    #[arg(required_unless_present_any = ["abandon", "at"], conflicts_with = "at")]
     pub(super) file: Option<PathBuf>,
     #[command(flatten)]
-    pub(super) selection: Selection,
+    pub(crate) moment: MomentArguments,
+    #[command(flatten)]
+    pub(crate) selection: Selection,
     /// Restore all names; without --replace --prune, the nodes must be paused
     #[arg(long, conflicts_with_all = ["names", "keys"])]
     pub(super) all: bool,
@@ -98,7 +107,7 @@ pub(crate) struct RestoreArguments {
     pub(super) dry_run: bool,
     /// Give an interrupted restore up, and let its names send and accept messages again
     #[arg(long, conflicts_with_all = [
-        "file", "keys", "replace", "undo", "regions", "rename", "overdue", "drop_reminder",
+        "file", "at", "keys", "replace", "undo", "regions", "rename", "overdue", "drop_reminder",
         "unsent", "force", "dry_run",
     ])]
     pub(super) abandon: bool,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use quorate::host::EntryContent;
 
-use crate::backup::format::lines::{Counts, FileHeader};
+use crate::backup::format::lines::Counts;
 use crate::backup::format::reader::{BackupReader, open_stream};
 use crate::backup::protocol::BackupItem;
 use crate::id::{Ballot, ConfigVersion};
@@ -148,15 +148,12 @@ pub(crate) fn verify(path: &Path, printer: &mut Printer<'_>) -> Result<(), Strin
     }
     printer.line(format_args!(
         "a new cluster needs this in [cluster]: epochs_after = {}",
-        epochs_after(header)
+        epochs_after(header.config_version)
     ));
     Ok(())
 }
 
 /// Returns an epoch above all that the cluster of a backup can have had.
-pub(super) fn epochs_after(header: &FileHeader) -> u64 {
-    Ballot::floor(ConfigVersion(
-        header.config_version.saturating_add(LATER_VERSIONS),
-    ))
-    .0
+pub(crate) fn epochs_after(config_version: u32) -> u64 {
+    Ballot::floor(ConfigVersion(config_version.saturating_add(LATER_VERSIONS))).0
 }

@@ -12,6 +12,7 @@ use super::arguments::Selection;
 use crate::backup::format::lines::ShapedText;
 use crate::backup::format::reader::{from_start, open_for_passes};
 use crate::backup::protocol::{BackupItem, SavedActor};
+use crate::lease::State;
 use crate::persistence::stored;
 use crate::records::WallTime;
 use crate::terminal::{Printer, printable_json, time};
@@ -113,7 +114,7 @@ pub(crate) fn export(
 }
 
 /// Returns false if the reader has gone away, as `head` does.
-fn print(printer: &mut Printer<'_>, text: &str) -> Result<bool, String> {
+pub(crate) fn print(printer: &mut Printer<'_>, text: &str) -> Result<bool, String> {
     match printer.data(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
             Err(format!("the export cannot be written: {error}"))
@@ -123,14 +124,21 @@ fn print(printer: &mut Printer<'_>, text: &str) -> Result<bool, String> {
 }
 
 fn actor_fields(actor: SavedActor) -> String {
-    let state = actor.state.map(stored);
+    format!(
+        r#""saved_at":{},{}"#,
+        json!((actor.saved_at.0 > 0).then(|| time(actor.saved_at.0))),
+        state_fields(actor.state, actor.arguments),
+    )
+}
+
+pub(crate) fn state_fields(state: Option<State>, arguments: Option<State>) -> String {
+    let state = state.map(stored);
     let reminders = state.iter().flat_map(StoredState::reminder_facts);
     let reminders: Vec<_> = reminders.map(|it| json!({ "name": it.name, "method": it.method, "due_at": time(WallTime::from(it.due).0) })).collect();
     format!(
-        r#""saved_at":{},{},{},"reminders":{}"#,
-        json!((actor.saved_at.0 > 0).then(|| time(actor.saved_at.0))),
+        r#"{},{},"reminders":{}"#,
         field("state", state.and_then(|it| it.into_parts().0)),
-        field("arguments", actor.arguments.map(stored)),
+        field("arguments", arguments.map(stored)),
         json!(reminders),
     )
 }
@@ -144,7 +152,7 @@ fn reply_fields(reply: &ReplyFacts) -> String {
     )
 }
 
-fn message_fields(message: UnsentFacts) -> String {
+pub(crate) fn message_fields(message: UnsentFacts) -> String {
     format!(
         r#""unsent":"{}","receiver":{},"receiver_key":{},"method":{},{}"#,
         message.number,

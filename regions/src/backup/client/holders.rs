@@ -23,7 +23,7 @@ use crate::{Client, Config, MemberStatus, format};
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Time limit for a question to all nodes, of which some may be gone.
-pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_secs(4);
+pub(crate) const SURVEY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The pause before a failed request is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -38,7 +38,7 @@ const UNHELD_MAX: Duration = Duration::from_secs(80);
 /// The way to the holders, for one run of a command.
 pub(crate) struct Holders {
     client: Client,
-    pub(super) config: Config,
+    pub(crate) config: Config,
     run: u64,
     known: Mutex<KnownHolders>,
     /// The start of the last survey. Locked during a survey.
@@ -56,20 +56,20 @@ struct KnownHolders {
 
 /// The answers of all nodes to one survey.
 #[derive(Default)]
-pub(super) struct ClusterData {
+pub(crate) struct ClusterData {
     pub(super) nodes: Vec<(AskedNode, NodeData)>,
     /// A line for each of the other members.
-    pub(super) silent: String,
+    pub(crate) silent: String,
     /// Whether a member has refused to answer, as it does for a credential without the right.
-    is_refused: bool,
+    pub(crate) is_refused: bool,
     /// The nodes of regions that list no members. They count only as holders.
     unlisted: Vec<(AskedNode, NodeData)>,
 }
 
 #[derive(Clone)]
-pub(super) struct AskedNode {
+pub(crate) struct AskedNode {
     /// The region and the name of the node.
-    pub(super) name: String,
+    pub(crate) name: String,
     inspector: ActorRef<Inspector>,
     run: u64,
 }
@@ -92,7 +92,7 @@ impl Holders {
     }
 
     /// Returns the first survey, and the set of regions. It waits a little for silent nodes.
-    pub(super) async fn first_survey(&self) -> Result<(Arc<ClusterData>, RegionSet), String> {
+    pub(crate) async fn first_survey(&self) -> Result<(Arc<ClusterData>, RegionSet), String> {
         let deadline = Instant::now() + 3 * SURVEY_TIMEOUT;
         loop {
             let survey = self.survey().await;
@@ -113,7 +113,7 @@ impl Holders {
     }
 
     /// Returns the answers of the nodes to a survey that has begun after this call.
-    pub(super) async fn survey(&self) -> Arc<ClusterData> {
+    pub(crate) async fn survey(&self) -> Arc<ClusterData> {
         let called = Instant::now();
         let mut surveyed = self.surveyed.lock().await;
         if surveyed.is_none_or(|it| it <= called) {
@@ -173,7 +173,7 @@ impl Holders {
     }
 
     /// Asks the holder of a part, and repeats the request after a move or a failure.
-    pub(super) async fn ask<T: DeserializeOwned>(
+    pub(crate) async fn ask<T: DeserializeOwned>(
         &self,
         part: &Part,
         request: &BackupRequest,
@@ -219,7 +219,7 @@ impl Holders {
         }
     }
 
-    async fn tell_all(&self, request: &BackupRequest) {
+    pub(crate) async fn tell_all(&self, request: &BackupRequest) {
         let nodes = self.known.lock().asked.clone();
         join_all(
             nodes
@@ -283,12 +283,12 @@ impl Holders {
 
 impl ClusterData {
     /// Returns the answers of the members and of the unlisted nodes.
-    pub(super) fn answers(&self) -> impl Iterator<Item = &(AskedNode, NodeData)> {
+    pub(crate) fn answers(&self) -> impl Iterator<Item = &(AskedNode, NodeData)> {
         self.nodes.iter().chain(&self.unlisted)
     }
 
     /// Returns the newest set of regions that a member knows.
-    fn regions(&self) -> Option<&RegionSet> {
+    pub(crate) fn regions(&self) -> Option<&RegionSet> {
         let sets = self.nodes.iter().map(|(_, it)| &it.regions);
         sets.max_by_key(|it| it.version)
     }
@@ -303,13 +303,13 @@ impl ClusterData {
     }
 
     /// Returns the kind of a name that some node can run.
-    pub(super) fn kind(&self, name: &str) -> Option<NameKind> {
+    pub(crate) fn kind(&self, name: &str) -> Option<NameKind> {
         self.nodes
             .iter()
             .find_map(|(_, it)| Some(it.names.get(name)?.kind))
     }
 
-    pub(super) fn has_region(&self, region: &str) -> bool {
+    pub(crate) fn has_region(&self, region: &str) -> bool {
         self.nodes
             .iter()
             .any(|(it, _)| it.name.split('/').next() == Some(region))
@@ -317,7 +317,7 @@ impl ClusterData {
 }
 
 impl AskedNode {
-    pub(super) async fn ask<T: DeserializeOwned>(
+    pub(crate) async fn ask<T: DeserializeOwned>(
         &self,
         request: &BackupRequest,
     ) -> Result<T, BackupError> {

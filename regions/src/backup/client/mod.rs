@@ -1,6 +1,7 @@
 //! The steps of the commands `backup`, `verify`, `export` and `restore`.
 //!
-//! - `arguments`: their command lines; `selection` applies those to names.
+//! - `arguments`: their command lines; `selection` applies those to names, and `past_time` reads
+//!   their times.
 //! - `holders`: finds the node that holds each lease, and asks it.
 //! - `take`: reads all parts into a file; `moment` pauses the cluster for `--exact`.
 //! - `contents`: counts what a file has, for `verify` and `restore`; `export` prints it.
@@ -13,12 +14,13 @@ pub(crate) mod export;
 pub(crate) mod holders;
 mod index;
 mod moment;
+pub(crate) mod past_time;
 pub(crate) mod restore;
-mod selection;
+pub(crate) mod selection;
 pub(crate) mod take;
 mod transfer;
 
 use std::time::Duration;
 
 /// The time between two lines of progress.
-const PROGRESS_EVERY: Duration = Duration::from_secs(2);
+pub(crate) const PROGRESS_EVERY: Duration = Duration::from_secs(2);

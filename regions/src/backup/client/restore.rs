@@ -39,8 +39,21 @@ pub(crate) async fn restore(
     let Some(path) = &arguments.file else {
         return hold::abandon(holders, &arguments.selection, printer).await;
     };
-    let unchanged = |why| format!("{why}\nNothing was restored.");
     let file = open_for_passes(path).map_err(unchanged)?;
+    restore_file(holders, arguments, file, printer).await
+}
+
+#[allow(clippy::needless_pass_by_value, reason = "it is given to `map_err`")]
+pub(crate) fn unchanged(why: String) -> String {
+    format!("{why}\nNothing was restored.")
+}
+
+pub(crate) async fn restore_file(
+    holders: &Arc<Holders>,
+    arguments: RestoreArguments,
+    file: File,
+    printer: &mut Printer<'_>,
+) -> Result<(), String> {
     let plan = RestorePlan::new(holders, arguments, &file, printer)
         .await
         .map_err(unchanged)?;

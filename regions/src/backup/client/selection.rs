@@ -4,12 +4,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::arguments::{BackupArguments, RestoreArguments, Selection};
+use super::arguments::{RegionalNames, RestoreArguments, Selection};
 use crate::id::short;
 
 impl Selection {
+    pub(crate) fn of_names(names: Vec<String>, skip: Vec<String>) -> Self {
+        Self {
+            names,
+            keys: Vec::new(),
+            skip,
+        }
+    }
+
     /// Returns the chosen ones among the names that `owner` has.
-    pub(super) fn choose<'a>(
+    pub(crate) fn choose<'a>(
         &self,
         all: impl IntoIterator<Item = &'a String>,
         owner: &str,
@@ -25,23 +33,24 @@ impl Selection {
         Ok(all)
     }
 
-    pub(super) fn skips(&self, name: &str) -> bool {
+    pub(crate) fn skips(&self, name: &str) -> bool {
         self.skip.iter().any(|it| means(it, name))
     }
 
-    pub(super) fn key_set(&self) -> BTreeSet<String> {
+    pub(crate) fn key_set(&self) -> BTreeSet<String> {
         self.keys.iter().cloned().collect()
     }
 }
 
-impl BackupArguments {
+impl RegionalNames {
     /// Returns the names of a backup whose command runs in `own_region` (B3).
-    pub(super) fn choose(
+    pub(crate) fn choose(
         &self,
+        selection: &Selection,
         all: &BTreeSet<String>,
         own_region: &str,
     ) -> Result<BTreeSet<String>, String> {
-        let mut names = self.selection.choose(all, "the cluster")?;
+        let mut names = selection.choose(all, "the cluster")?;
         if let Some(unknown) = self
             .places
             .iter()
@@ -52,8 +61,7 @@ impl BackupArguments {
         let is_among =
             |list: &[String], own: Option<&str>| list.iter().any(|it| Some(&**it) == own);
         let is_foreign = |name: &&String| {
-            let is_named = self
-                .selection
+            let is_named = selection
                 .names
                 .iter()
                 .any(|it| it != short(name) && means(it, name));
@@ -134,14 +142,14 @@ impl RestoreArguments {
 }
 
 /// Returns a name as the durable messages of a cluster have it.
-pub(super) fn receiver_name(cluster: &str, name: &str) -> String {
+pub(crate) fn receiver_name(cluster: &str, name: &str) -> String {
     match region_of(name) {
         Some(region) => format!("{cluster}/{region}/{}", short(name)),
         None => format!("{cluster}/{}", short(name)),
     }
 }
 
-fn only(typed: &str, all: &BTreeSet<String>, owner: &str) -> Result<String, String> {
+pub(crate) fn only(typed: &str, all: &BTreeSet<String>, owner: &str) -> Result<String, String> {
     match &matching(typed, all, owner)?[..] {
         [one] => Ok((*one).to_owned()),
         several => Err(format!(

@@ -65,6 +65,7 @@ pub(crate) async fn backup(
     let mut writer = BackupWriter::open(&arguments.file, printer)?;
     let (survey, regions) = holders.first_survey().await?;
     if let Some(unknown) = arguments
+        .scope
         .regions
         .iter()
         .find(|it| !regions.regions.contains_key(it.as_str()))
@@ -72,16 +73,15 @@ pub(crate) async fn backup(
         return Err(format!("the cluster has no region {unknown:?}"));
     }
     let all = names_with_data(&holders.config, &survey, &regions);
-    let chosen = arguments.choose(&all, holders.config.node.region.as_str())?;
+    let chosen = arguments.scope.choose(
+        &arguments.selection,
+        &all,
+        holders.config.node.region.as_str(),
+    )?;
     let mut names = BTreeMap::new();
     for name in &chosen {
-        let unserved = || {
-            format!(
-                "{name} may have saved data, and no live node runs it; start such a node, or add --skip {name}{}",
-                survey.silent
-            )
-        };
-        names.insert(name.clone(), survey.kind(name).ok_or_else(unserved)?);
+        let kind = survey.kind(name).ok_or_else(|| unserved(name, &survey))?;
+        names.insert(name.clone(), kind);
     }
     let header = FileHeader {
         exact: arguments.exact,
@@ -122,7 +122,14 @@ pub(crate) async fn backup(
     })
 }
 
-pub(super) fn header(
+pub(crate) fn unserved(name: &str, survey: &ClusterData) -> String {
+    format!(
+        "{name} may have saved data, and no live node runs it; start such a node, or add --skip {name}{}",
+        survey.silent
+    )
+}
+
+pub(crate) fn header(
     config: &Config,
     regions: &RegionSet,
     names: BTreeMap<String, NameKind>,
@@ -373,7 +380,11 @@ fn pause_plan(arguments: &BackupArguments, survey: &ClusterData, header: &FileHe
 }
 
 /// Returns the names that are held or saved, and the regional names of silent regions.
-fn names_with_data(config: &Config, survey: &ClusterData, regions: &RegionSet) -> BTreeSet<String> {
+pub(crate) fn names_with_data(
+    config: &Config,
+    survey: &ClusterData,
+    regions: &RegionSet,
+) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for (_, node) in &survey.nodes {
         names.extend(node.stored.iter().cloned());
@@ -400,7 +411,7 @@ fn names_with_data(config: &Config, survey: &ClusterData, regions: &RegionSet) -
 
 /// Returns the parts with their chosen keys. Singletons are last, to be read first: one that
 /// cannot start keeps its lease only for a moment.
-pub(super) fn jobs(header: &FileHeader) -> Vec<(Part, Vec<String>)> {
+pub(crate) fn jobs(header: &FileHeader) -> Vec<(Part, Vec<String>)> {
     let mut jobs = Vec::new();
     for (name, kind) in &header.names {
         for shard in 0..kind.parts() {

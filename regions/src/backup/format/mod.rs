@@ -3,9 +3,9 @@
 //! - `lines`: its lines.
 //! - `writer` writes it, and `reader` reads and checks it.
 
-pub(super) mod lines;
-pub(super) mod reader;
-pub(super) mod writer;
+pub(crate) mod lines;
+pub(crate) mod reader;
+pub(crate) mod writer;
 
 use std::path::Path;
 

@@ -54,6 +54,21 @@ impl<'a, 'b> BackupWriter<'a, 'b> {
         Self::new(path, Target::file(path, true), printer)
     }
 
+    /// Begins a backup in a file that must not exist, or else in a temporary one without a name.
+    pub(crate) fn create_or_temporary(
+        path: Option<&Path>,
+        printer: &'a mut Printer<'b>,
+    ) -> Result<Self, String> {
+        match path {
+            Some(path) => Self::create(path, printer),
+            None => Self::new(
+                &std::env::temp_dir(),
+                tempfile::tempfile().map(Target::Pipe),
+                printer,
+            ),
+        }
+    }
+
     fn new(
         path: &Path,
         target: io::Result<Target>,
@@ -67,6 +82,16 @@ impl<'a, 'b> BackupWriter<'a, 'b> {
             digest: Context::new(&SHA256),
             bytes: 0,
         })
+    }
+
+    /// Adds the checksum. Returns the file, which its readers must rewind.
+    pub(crate) fn finish_for_passes(self) -> io::Result<File> {
+        let file = match &self.target {
+            Target::Standard => Err(io::ErrorKind::NotSeekable.into()),
+            Target::Pipe(file) => file.try_clone(),
+            Target::File { partial, .. } => partial.as_file().try_clone(),
+        }?;
+        self.finish().map(|_| file)
     }
 
     /// Adds the checksum. Returns the size of the backup.
@@ -134,7 +159,7 @@ fn check_replaceable(path: &Path) -> io::Result<()> {
         .ok_or_else(|| io::Error::other("it exists, and is no backup"))
 }
 
-fn folder_of(path: &Path) -> &Path {
+pub(crate) fn folder_of(path: &Path) -> &Path {
     path.parent()
         .filter(|it| !it.as_os_str().is_empty())
         .unwrap_or(Path::new("."))

@@ -211,7 +211,7 @@ impl RestorePlan {
         if self.is_new_cluster() && self.regions.version.0 <= self.header.config_version {
             let why = format!(
                 "the epochs of this cluster may be lower than those of the backup's, so fences may refuse its actors; form it from empty disks with `epochs_after = {}` in [cluster]",
-                epochs_after(&self.header)
+                epochs_after(self.header.config_version)
             );
             if self.arguments.all {
                 return Err(why);

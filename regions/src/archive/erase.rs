@@ -1,0 +1,251 @@
+//! `quorate archive erase`: hides a key from all readers at once, and then rewrites each object
+//! that has it (H8).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
+use quorate::StoredState;
+use tokio::time::{Instant, sleep};
+
+use super::arguments::EraseArguments;
+use super::catalog::{Catalog, list_bases, list_segments};
+use super::erasures::Erasures;
+use super::error::{ATTEMPTS_MAX, ArchiveError};
+use super::objects::{ArchiveStore, ItemRange, MergedItems, REQUESTS_MAX};
+use crate::backup::client::PROGRESS_EVERY;
+use crate::backup::client::holders::Holders;
+use crate::backup::client::selection::only;
+use crate::backup::protocol::{BackupRequest, BasePage, BasePosition, NameKind};
+use crate::id::Part;
+use crate::journal::{ItemValue, JournalPage, JournalRequest, Tick};
+use crate::os::wall_clock;
+use crate::persistence::stored;
+use crate::records::WallTime;
+use crate::terminal::Printer;
+
+/// The longest wait for the segment with the last notes of the key.
+const WRITE_WAIT: Duration = Duration::from_secs(5);
+
+/// The erasure of one key.
+struct KeyErasure<'a> {
+    store: &'a Arc<ArchiveStore>,
+    part: Part,
+    key: &'a str,
+    /// The objects that are known to have nothing which must go.
+    clean: BTreeSet<String>,
+    /// The number of those that had something.
+    rewritten: usize,
+}
+
+pub(crate) async fn erase(
+    store: &Arc<ArchiveStore>,
+    holders: Option<&Holders>,
+    arguments: &EraseArguments,
+    printer: &mut Printer<'_>,
+) -> Result<(), ArchiveError> {
+    let (catalogs, key) = (Catalog::load_all(store, WallTime(0)).await?, &arguments.key);
+    let names = catalogs.iter().flat_map(|it| &it.coverage.names);
+    let kinds: BTreeMap<_, _> = names.map(|(name, it)| (name.clone(), it.0)).collect();
+    let name = only(
+        &arguments.name,
+        &kinds.keys().cloned().collect(),
+        "the archive",
+    )?;
+    if kinds[&name] == NameKind::Singleton {
+        return Err(
+            format!("{name} is a singleton, and only keys and children can be erased").into(),
+        );
+    }
+    let part = Part {
+        shard: kinds[&name].shard_of(key),
+        name,
+    };
+    let mut tick = catalogs
+        .iter()
+        .filter_map(|it| it.coverage.followed().last())
+        .max()
+        .unwrap_or(0);
+    if let Some(holders) = holders {
+        tick = tick.max(check_forgotten(holders, &part, key).await?);
+    }
+    let has_versions = Erasures::add(store, &part.name, key, tick).await?;
+    if let Some(catalog) = catalogs.last().filter(|_| holders.is_some()) {
+        until_written(store, &catalog.history, tick).await?;
+    }
+    let mut erasure = KeyErasure {
+        store,
+        part,
+        key,
+        clean: BTreeSet::new(),
+        rewritten: 0,
+    };
+    for catalog in &catalogs {
+        erasure.clean_history(catalog, printer).await.map_err(|why| {
+            format!("{why}\nNo command reads the key any more, but some objects may still have it. Run this command again.")
+        })?;
+    }
+    let (name, count) = (&erasure.part.name, erasure.rewritten);
+    if count == 0 {
+        printer.line(format_args!(
+            "warning: the archive has nothing of the key {key:?} of {name}; unless you have erased it before, check its spelling and its place"
+        ));
+    } else {
+        printer.good(format_args!(
+            "the key {key:?} of {name} is erased; {count} objects had it"
+        ));
+    }
+    if has_versions {
+        printer.line("warning: the bucket keeps versions, so the replaced and the deleted objects still have the key; delete their older versions, or let a rule of the bucket do that");
+    }
+    Ok(())
+}
+
+/// Fails if the cluster has data of the key, which the next base would archive again. Returns a
+/// tick that has ended, and that no earlier save of the key is above.
+async fn check_forgotten(holders: &Holders, part: &Part, key: &str) -> Result<Tick, String> {
+    let (survey, _) = holders.first_survey().await?;
+    let request = BackupRequest::Journal(JournalRequest {
+        names: BTreeSet::new(),
+        from: None,
+        after: None,
+    });
+    let mut asked = Vec::new();
+    for (node, _) in survey.answers() {
+        asked.push(node.ask::<JournalPage>(&request));
+    }
+    let tick = join_all(asked)
+        .await
+        .into_iter()
+        .flatten()
+        .map(|it| it.from)
+        .max();
+    if survey.kind(&part.name).is_some() {
+        // A read of this one key would put a note with its name into the archive.
+        let position = BasePosition {
+            key: key.to_owned(),
+            ..BasePosition::default()
+        };
+        let request = BackupRequest::Base(part.clone(), position);
+        let page: BasePage = holders.ask(part, &request).await?;
+        let has_data = |it: StoredState| it.has_own_data() || it.has_entries();
+        if let Some((id, ItemValue::Loaded(actor))) = page.items.into_iter().next()
+            && id.key == key
+            && (actor.arguments.is_some() || actor.state.map(stored).is_some_and(has_data))
+        {
+            return Err(format!(
+                "the cluster still has data of the key {key:?}, which would be archived again; delete it with `quorate forget`, and wait until its own messages have left. Nothing was erased."
+            ));
+        }
+    }
+    Ok(tick.unwrap_or(0))
+}
+
+/// Waits a little until `quorate archive run` has written the last notes that are to be erased. If
+/// that command writes them later, its next merge leaves them out.
+async fn until_written(
+    store: &Arc<ArchiveStore>,
+    history: &str,
+    tick: Tick,
+) -> Result<(), ArchiveError> {
+    let (since, deadline) = (
+        WallTime::from(wall_clock::now()),
+        Instant::now() + WRITE_WAIT,
+    );
+    while Instant::now() < deadline {
+        sleep(WRITE_WAIT / 10).await;
+        let newest = Catalog::load(store, history.to_owned(), since).await?;
+        if newest.coverage.followed().last() > Some(tick + 1_000) {
+            break;
+        }
+    }
+    Ok(())
+}
+
+impl KeyErasure<'_> {
+    /// Goes through the objects until a list has none that a merge could have made from an unclean
+    /// one.
+    async fn clean_history(
+        &mut self,
+        catalog: &Catalog,
+        printer: &mut Printer<'_>,
+    ) -> Result<(), ArchiveError> {
+        let others = catalog
+            .coverage
+            .bases
+            .iter()
+            .filter(|it| *it.0 != self.part);
+        self.clean
+            .extend(others.flat_map(|it| it.1).map(|it| catalog.base_name(*it)));
+        let mut attempts = 1;
+        loop {
+            let mut objects = list_bases(self.store, &catalog.history).await?;
+            let segments = list_segments(self.store, &catalog.history).await?;
+            objects.extend(segments.into_keys().map(|it| (it, 0)));
+            objects.retain(|name, _| !self.clean.contains(name));
+            match self.clean_objects(objects, printer).await {
+                Ok(0) => return Ok(()),
+                Ok(_) => {}
+                Err(error) if error.may_pass() && attempts < 2 * ATTEMPTS_MAX => attempts += 1,
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Rewrites those of these objects that need it, and returns their number. They are looked at
+    /// again, because another erasure may have put its own version in their place.
+    async fn clean_objects(
+        &mut self,
+        objects: BTreeMap<String, Tick>,
+        printer: &mut Printer<'_>,
+    ) -> Result<usize, ArchiveError> {
+        let (erasures, range) = (
+            Erasures::load(self.store).await?,
+            ItemRange::of_actor(&self.part, self.key),
+        );
+        let (all, mut shown, mut unclean) = (objects.len(), Instant::now(), Vec::new());
+        let mut searches = Vec::new();
+        for object in objects {
+            searches.push(search(self.store, object, &range, &erasures));
+        }
+        let mut searches = stream::iter(searches).buffered(REQUESTS_MAX);
+        while let Some(found) = searches.next().await {
+            match found? {
+                (object, true) => unclean.push(object),
+                ((name, _), false) => drop(self.clean.insert(name)),
+            }
+        }
+        for (done, (name, base_tick)) in unclean.iter().enumerate() {
+            if shown.elapsed() >= PROGRESS_EVERY {
+                printer.progress(format_args!(
+                    "{} of {all} objects have the key, and {done} are rewritten",
+                    unclean.len()
+                ));
+                shown = Instant::now();
+            }
+            erasures.rewrite(name, *base_tick).await?;
+            self.rewritten += 1;
+        }
+        Ok(unclean.len())
+    }
+}
+
+/// Returns whether an object has an item in this range that must go.
+async fn search(
+    store: &Arc<ArchiveStore>,
+    object: (String, Tick),
+    range: &ItemRange,
+    erasures: &Erasures,
+) -> Result<((String, Tick), bool), ArchiveError> {
+    let mut items = MergedItems::default();
+    // Each effect and each row has a record in the same object.
+    items.add(store, vec![object.0.clone()], range).await?;
+    while let Some(item) = items.next().await? {
+        if erasures.hide(&item, object.1) {
+            return Ok((object, true));
+        }
+    }
+    Ok((object, false))
+}

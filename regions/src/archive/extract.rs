@@ -1,0 +1,401 @@
+//! Makes a backup of one moment from the bases and the segments (H7).
+//!
+//! All items pass once, in their order, so the memory does not depend on the number of keys or
+//! rows.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, Seek as _, Write as _};
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use quorate::StoredState;
+use quorate::host::{EntryReader, SpaceEntries};
+use tempfile::SpooledTempFile;
+use tokio::time::Instant;
+
+use super::arguments::ExtractArguments;
+use super::catalog::Catalog;
+use super::erasures::Erasures;
+use super::error::{ATTEMPTS_MAX, ArchiveError};
+use super::moment::{ChosenMoment, WantedMoment};
+use super::objects::{ArchiveStore, ItemRange, MergedItems};
+use super::open_work::OpenWork;
+use crate::backup::client::PROGRESS_EVERY;
+use crate::backup::client::arguments::Selection;
+use crate::backup::client::past_time::MomentArguments;
+use crate::backup::format::lines::{Counts, Line, write_line};
+use crate::backup::format::reader::no_temporary;
+use crate::backup::format::writer::BackupWriter;
+use crate::backup::protocol::{BackupItem, SavedActor, SavedEntry};
+use crate::id::Part;
+use crate::journal::{ArchiveItem, ItemId, ItemSlot, ItemValue};
+use crate::os::wall_clock;
+use crate::persistence::{is_blank, record_of, stored};
+use crate::records::{Record, WallTime};
+use crate::terminal::{Printer, time};
+
+/// The size from which lines are written, and from which those of one space wait on the disk.
+const BUFFER_BYTES: usize = 256 << 10;
+/// A time that is further ahead of this machine's clock was probably meant in another zone.
+const AHEAD_MAX: std::time::Duration = std::time::Duration::from_mins(1);
+
+/// The backup of one moment while it is written.
+struct Extraction<'a, 'b, 'c> {
+    store: &'a Arc<ArchiveStore>,
+    catalog: &'a Catalog,
+    moment: &'a ChosenMoment,
+    erasures: &'a Erasures,
+    work: &'a mut OpenWork,
+    writer: BackupWriter<'b, 'c>,
+    lines: Vec<u8>,
+    counts: Counts,
+    shown: Instant,
+}
+
+/// The versions of one part that count for the moment.
+struct PartItems<'a> {
+    items: &'a mut MergedItems,
+    counts: &'a (dyn Fn(&ArchiveItem) -> bool + Sync),
+    part: &'a Part,
+    next: Option<ArchiveItem>,
+}
+
+/// Runs `quorate archive extract`.
+pub(crate) async fn extract(
+    store: &Arc<ArchiveStore>,
+    arguments: &ExtractArguments,
+    printer: &mut Printer<'_>,
+) -> Result<(), ArchiveError> {
+    let ExtractArguments {
+        file,
+        moment,
+        selection,
+    } = arguments;
+    if file.exists() {
+        return Err(format!("{} exists; name a new file", file.display()).into());
+    }
+    backup_of(store, moment, selection, Some(file), printer).await?;
+    printer.good(format_args!(
+        "{} is a backup of that moment",
+        file.display()
+    ));
+    Ok(())
+}
+
+/// Writes the backup of a moment to a new file or else to a temporary one, and describes it.
+pub(crate) async fn backup_of(
+    store: &Arc<ArchiveStore>,
+    arguments: &MomentArguments,
+    selection: &Selection,
+    path: Option<&Path>,
+    printer: &mut Printer<'_>,
+) -> Result<File, ArchiveError> {
+    let now = WallTime::from(wall_clock::now());
+    let wanted = WantedMoment {
+        time: arguments.at.and_then(|it| it.time(now)),
+        history: arguments.history.as_deref(),
+        selection,
+    };
+    let mut catalogs = Catalog::load_all(store, WallTime(0)).await?;
+    let moment = wanted.choose(&catalogs)?;
+    let taken = moment.header.began_at;
+    if let Some(future) = wanted
+        .time
+        .filter(|it| *it > now.max(taken).after(AHEAD_MAX))
+    {
+        return Err(format!(
+            "{} is in the future; check the zone of that time",
+            time(future.0)
+        )
+        .into());
+    }
+    let names: BTreeSet<_> = moment
+        .jobs
+        .iter()
+        .map(|(part, _)| part.name.as_str())
+        .collect();
+    printer.line(format_args!(
+        "the moment is {}, {} s ago, and has {}",
+        time(taken.0),
+        now.0.saturating_sub(taken.0) / 1_000,
+        Vec::from_iter(names).join(", ")
+    ));
+    if let Some(remark) = &moment.remark {
+        printer.line(format_args!(
+            "warning: that is an earlier moment, because {remark}"
+        ));
+    }
+    if catalogs.len() > 1 {
+        printer.line(format_args!("it is of the history {}", moment.history));
+    }
+    catalogs.retain(|it| it.history == moment.history);
+    let (mut catalog, mut attempts) = (catalogs.pop().unwrap_or_default(), 1);
+    // The bases that cannot be read, and whose parts have an earlier one for this moment.
+    let mut passed_over = BTreeSet::new();
+    loop {
+        let mut work = OpenWork::new(arguments.open_work.as_deref())?;
+        let attempt = async {
+            let erasures = Erasures::load(store).await?;
+            work.find_later_effects(store, &catalog, &moment, &erasures)
+                .await?;
+            let extraction = Extraction {
+                store,
+                catalog: &catalog,
+                moment: &moment,
+                erasures: &erasures,
+                work: &mut work,
+                writer: BackupWriter::create_or_temporary(path, printer)?,
+                lines: Vec::new(),
+                counts: Counts::default(),
+                shown: Instant::now(),
+            };
+            extraction.run().await
+        };
+        match attempt.await {
+            Ok(file) => return work.report(printer).map(|()| file),
+            Err(ArchiveError::Missing(name) | ArchiveError::Damaged(name))
+                if catalog.can_spare(&name, moment.tick) =>
+            {
+                printer.line(format_args!(
+                    "the object {name} cannot be read, so an earlier copy and more saves are read"
+                ));
+                passed_over.insert(name);
+            }
+            Err(error) if error.may_pass() && attempts < ATTEMPTS_MAX => attempts += 1,
+            Err(error) => return Err(error),
+        }
+        catalog = Catalog::load(store, moment.history.clone(), WallTime(0)).await?;
+        catalog.retain_bases(|it| !passed_over.contains(it));
+    }
+}
+
+impl Extraction<'_, '_, '_> {
+    async fn run(mut self) -> Result<File, ArchiveError> {
+        write_line(&mut self.lines, &self.moment.header).map_err(unwritten)?;
+        let jobs = &self.moment.jobs;
+        for jobs in jobs.chunk_by(|a, b| a.0.name == b.0.name) {
+            if self.moment.header.keys.is_empty() {
+                let parts: Vec<_> = jobs.iter().map(|(part, _)| part).collect();
+                self.add_range(&parts, ItemRange::of_name(&parts[0].name))
+                    .await?;
+            }
+            for (part, keys) in jobs {
+                for key in keys {
+                    self.add_range(&[part], ItemRange::of_actor(part, key))
+                        .await?;
+                }
+            }
+        }
+        if self.counts.actors == 0 {
+            (self.writer.printer).line("warning: that moment has none of the chosen actors; `quorate archive states` shows when one has existed");
+        }
+        let (counts, ended_at) = (self.counts, self.moment.header.began_at);
+        write_line(&mut self.lines, &Line::End { counts, ended_at }).map_err(unwritten)?;
+        self.writer.write_all(&self.lines).map_err(unwritten)?;
+        self.writer.finish_for_passes().map_err(unwritten)
+    }
+
+    /// Adds the actors within a range, which covers these parts.
+    async fn add_range(&mut self, parts: &[&Part], range: ItemRange) -> Result<(), ArchiveError> {
+        let (catalog, tick, erasures) = (self.catalog, self.moment.tick, self.erasures);
+        let mut bases = Vec::new();
+        for part in parts {
+            let lost = || {
+                format!(
+                    "the archive has lost that moment of {} meanwhile; see `quorate archive verify`",
+                    part.name
+                )
+            };
+            bases.push(
+                catalog
+                    .coverage
+                    .bases_for(part, tick)
+                    .next()
+                    .ok_or_else(lost)?,
+            );
+        }
+        let first = bases
+            .iter()
+            .map(|(base, _)| base.began)
+            .min()
+            .unwrap_or(tick);
+        let mut items = MergedItems::default();
+        items
+            .add(self.store, catalog.segments_with(first, tick), &range)
+            .await?;
+        for (part, (base, reach)) in parts.iter().zip(bases) {
+            items
+                .add(self.store, vec![catalog.base_name(base)], &range)
+                .await?;
+            let counts = |item: &ArchiveItem| {
+                let is_noted = (base.began..=tick).contains(&item.0.tick)
+                    && (base.epoch..=reach.epoch).contains(&item.0.epoch);
+                (item.0.tick == 0 || is_noted) && !erasures.hide(item, base.began)
+            };
+            let mut items = PartItems {
+                items: &mut items,
+                counts: &counts,
+                part,
+                next: None,
+            };
+            while let Some((id, value)) = items.next_if(|_| true).await? {
+                if let ItemValue::Saved(record) | ItemValue::Loaded(record) = value {
+                    self.add_actor(&id, record, &mut items).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn add_actor(
+        &mut self,
+        id: &ItemId,
+        record: Record,
+        items: &mut PartItems<'_>,
+    ) -> Result<(), ArchiveError> {
+        if is_blank(&record) {
+            return Ok(());
+        }
+        let lacks = |what: &str| {
+            format!(
+                "the archive {what} of the key {:?} of {} at that moment; choose another moment, or add --skip {1}",
+                id.key, id.part.name
+            )
+        };
+        let damaged = || lacks("has a damaged record");
+        let packed = record
+            .state
+            .clone()
+            .map(stored)
+            .filter(StoredState::has_entries);
+        let (state, spaces, mut reader) = match packed {
+            None => (record.state, Vec::new(), EntryReader::default()),
+            Some(packed) => {
+                let spaces = packed.space_entries().ok_or_else(damaged)?;
+                let reader = EntryReader::of(&packed).ok_or_else(damaged)?;
+                (record_of(packed.without_tail(), None).state, spaces, reader)
+            }
+        };
+        let actor = SavedActor {
+            key: id.key.clone(),
+            saved_at: record.saved_at,
+            state,
+            arguments: record.arguments,
+        };
+        self.counts.actors += 1;
+        write_line(
+            &mut self.lines,
+            &Line::of(&id.part.name, BackupItem::Actor(actor)),
+        )
+        .map_err(unwritten)?;
+
+        // Rows come in the order of their spaces' ids, and a backup needs that of the record.
+        let mut lines: Vec<_> = spaces
+            .iter()
+            .map(|_| SpooledTempFile::new(BUFFER_BYTES))
+            .collect();
+        let mut row_spaces = Vec::new();
+        for (index, space) in spaces.into_iter().enumerate() {
+            match space {
+                SpaceEntries::Rows(space) => row_spaces.push((space.0, index, false)),
+                SpaceEntries::InRecord(entries) => {
+                    for entry in entries {
+                        self.add_entry(id, &mut reader, (index, &mut lines[index]), entry)?;
+                    }
+                }
+            }
+        }
+        while let Some((row, value)) = items.next_if(|it| it.key == id.key).await? {
+            if let (ItemSlot::Row(space, key), ItemValue::Entry(value)) = (row.slot, value)
+                && let Some((_, index, has_start)) = row_spaces.iter_mut().find(|it| it.0 == space)
+            {
+                *has_start |= key.is_empty();
+                if let Some(value) = value {
+                    self.add_entry(id, &mut reader, (*index, &mut lines[*index]), (key, value))?;
+                }
+            }
+        }
+        if row_spaces.iter().any(|(_, _, has_start)| !has_start) {
+            return Err(lacks("lacks some entries").into());
+        }
+        self.work.end_actor(id)?;
+        self.write(lines).map_err(unwritten)
+    }
+
+    fn add_entry(
+        &mut self,
+        owner: &ItemId,
+        reader: &mut EntryReader,
+        (space, lines): (usize, &mut SpooledTempFile),
+        (key, value): (Bytes, Bytes),
+    ) -> Result<(), ArchiveError> {
+        if reader.is_outbox(space) {
+            let content = reader.read(space, key.clone(), value.clone());
+            if !self
+                .work
+                .admit(owner, content, self.moment.tick, self.erasures)?
+            {
+                return Ok(());
+            }
+        }
+        self.counts.entries += 1;
+        let line = Line::of("", BackupItem::Entry(SavedEntry { space, key, value }));
+        write_line(lines, &line).map_err(|it| no_temporary(&it).to_string().into())
+    }
+
+    /// Ends an actor with the lines of its spaces.
+    fn write(&mut self, spaces: Vec<SpooledTempFile>) -> io::Result<()> {
+        for mut space in spaces {
+            space.rewind()?;
+            if space.is_rolled() {
+                self.writer.write_all(&std::mem::take(&mut self.lines))?;
+                io::copy(&mut space, &mut self.writer)?;
+            } else {
+                io::copy(&mut space, &mut self.lines)?;
+            }
+        }
+        if self.lines.len() >= BUFFER_BYTES {
+            self.writer.write_all(&std::mem::take(&mut self.lines))?;
+        }
+        if self.shown.elapsed() >= PROGRESS_EVERY {
+            let Counts { actors, entries } = self.counts;
+            (self.writer.printer).progress(format_args!(
+                "read {actors} actors and {entries} entries of the archive"
+            ));
+            self.shown = Instant::now();
+        }
+        Ok(())
+    }
+}
+
+impl PartItems<'_> {
+    /// Returns the last version of the next record or row, if its id fits.
+    async fn next_if(
+        &mut self,
+        fits: impl Fn(&ItemId) -> bool,
+    ) -> Result<Option<ArchiveItem>, ArchiveError> {
+        let mut found: Option<ArchiveItem> = None;
+        loop {
+            while self.next.is_none()
+                && let Some(item) = self.items.next_if(|it| it.part == *self.part).await?
+            {
+                self.next = Some(item).filter(self.counts);
+            }
+            let next = self.next.take_if(|(id, _)| match &found {
+                Some((last, _)) => (&last.key, &last.slot) == (&id.key, &id.slot),
+                None => fits(id),
+            });
+            match next {
+                Some(_) => found = next,
+                None => return Ok(found),
+            }
+        }
+    }
+}
+
+#[allow(clippy::needless_pass_by_value, reason = "it is given to `map_err`")]
+fn unwritten(error: io::Error) -> ArchiveError {
+    format!("the backup of the moment cannot be written; check the room of its folder, or of TMPDIR: {error}").into()
+}

@@ -1,0 +1,30 @@
+//! The objects of an archive: items in their order, and a summary (H9).
+//!
+//! ```text
+//! object    block* index summary trailer
+//! block     items                            each of these three parts is postcard, compressed
+//! index     the first id and the end of each block         with LZ4, and sealed with AES-256-GCM
+//! trailer   salt:32 key_id:8 index_at:u64 summary_at:u64 "QuorArc" version:u8
+//! ```
+//! - `store`: the folder or the bucket; `keys` seals and opens the parts of an object.
+//! - `writer`, `reader`: one object. `merged` reads many as one.
+
+mod keys;
+mod merged;
+mod reader;
+mod store;
+mod writer;
+
+pub(super) use self::keys::hex;
+pub(super) use self::merged::MergedItems;
+pub(super) use self::reader::{ItemRange, StoredObject};
+pub(crate) use self::store::ArchiveStore;
+pub(super) use self::writer::ObjectWriter;
+
+/// The most objects that are opened at once.
+pub(super) const REQUESTS_MAX: usize = 32;
+
+const MAGIC: &[u8; 7] = b"QuorArc";
+/// The version of the objects. Each later release must read it.
+const VERSION: u8 = 1;
+const TRAILER_BYTES: usize = 64;

@@ -1,0 +1,292 @@
+//! [`ArchiveStore`]: the folder or the bucket of an archive, with its keys.
+//!
+//! It relies on nothing but whole objects and their names, because some S3 servers ignore
+//! conditional writes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::TryStreamExt as _;
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::local::LocalFileSystem;
+use object_store::path::Path;
+use object_store::prefix::PrefixStore;
+use object_store::{
+    ClientConfigKey, GetOptions, GetRange, MultipartUpload, ObjectStore, ObjectStoreExt as _,
+    RetryConfig,
+};
+use quorate::host::erased;
+
+use super::keys::ArchiveKeyRing;
+use crate::archive::ArchiveError;
+use crate::config::{ArchiveConfig, Config};
+
+/// The size of the parts of a large object. S3 takes 10,000 of them.
+const PART_BYTES: usize = 8 << 20;
+/// How often, and for how long, a request to S3 is repeated.
+const RETRIES_MAX: usize = 3;
+const RETRY_TIME: Duration = Duration::from_secs(10);
+
+/// The settings with which a client does not ask the metadata service of its machine.
+const CREDENTIALS: [&[AmazonS3ConfigKey]; 4] = [
+    &[AmazonS3ConfigKey::AccessKeyId],
+    &[
+        AmazonS3ConfigKey::WebIdentityTokenFile,
+        AmazonS3ConfigKey::RoleArn,
+    ],
+    &[AmazonS3ConfigKey::ContainerCredentialsRelativeUri],
+    &[
+        AmazonS3ConfigKey::ContainerCredentialsFullUri,
+        AmazonS3ConfigKey::ContainerAuthorizationTokenFile,
+    ],
+];
+
+pub(crate) struct ArchiveStore {
+    objects: Arc<dyn ObjectStore>,
+    pub(in crate::archive) config: ArchiveConfig,
+    pub(in crate::archive) keys: ArchiveKeyRing,
+}
+
+/// An object while it is written. Readers see it only when it is finished.
+pub(super) struct ObjectUpload {
+    store: Arc<ArchiveStore>,
+    name: String,
+    buffer: Vec<u8>,
+    parts: Option<Box<dyn MultipartUpload>>,
+}
+
+impl ArchiveStore {
+    pub(crate) fn open(config: &Config) -> Result<Arc<Self>, String> {
+        let config = config
+            .archive()
+            .cloned()
+            .ok_or("the file has no section [archive]; add one with `url` and `key_file`")?;
+        let keys = ArchiveKeyRing::read(&config.key_file)?;
+        let objects = match config.url.split_once("://") {
+            Some(("s3", place)) => bucket(place, &config),
+            Some(("file", path)) => folder(path, &config),
+            None => folder(&config.url, &config),
+            Some(_) => Err("write s3://BUCKET/PREFIX, or the path of a folder".to_owned()),
+        };
+        let objects =
+            objects.map_err(|why| format!("the archive {} cannot be opened: {why}", config.url))?;
+        Ok(Arc::new(Self {
+            objects,
+            config,
+            keys,
+        }))
+    }
+
+    /// Returns the names of the folders at the top.
+    pub(in crate::archive) async fn folders(&self) -> Result<Vec<String>, ArchiveError> {
+        let listed = self.objects.list_with_delimiter(None).await;
+        let folders = listed
+            .map_err(|it| self.failure("listed", &it))?
+            .common_prefixes;
+        Ok(folders.iter().map(ToString::to_string).collect())
+    }
+
+    /// Returns the names of all objects below a folder, in their order.
+    pub(in crate::archive) async fn list(&self, folder: &str) -> Result<Vec<String>, ArchiveError> {
+        let listed = self.objects.list(Some(&Path::from(folder)));
+        let listed = listed
+            .map_ok(|it| it.location.to_string())
+            .try_collect()
+            .await;
+        let mut names: Vec<_> = listed.map_err(|it| self.failure("listed", &it))?;
+        names.sort_unstable();
+        Ok(names)
+    }
+
+    /// Returns a part of an object, and the position at which that part begins.
+    pub(super) async fn read(
+        &self,
+        name: &str,
+        range: GetRange,
+    ) -> Result<(u64, Bytes), ArchiveError> {
+        let (path, options) = (Path::from(name), GetOptions::new().with_range(Some(range)));
+        let read = async {
+            let found = self.objects.get_opts(&path, options).await?;
+            Ok((found.range.start, found.bytes().await?))
+        };
+        match read.await {
+            Ok(part) => Ok(part),
+            Err(object_store::Error::NotFound { .. }) => {
+                Err(ArchiveError::Missing(name.to_owned()))
+            }
+            // No range fits an empty object.
+            Err(_) if self.objects.head(&path).await.is_ok_and(|it| it.size == 0) => {
+                Err(ArchiveError::Damaged(name.to_owned()))
+            }
+            Err(error) => Err(self.failure("read", &error)),
+        }
+    }
+
+    /// Deletes an object, unless another command has done that.
+    pub(in crate::archive) async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
+        match self.objects.delete(&Path::from(name)).await {
+            Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
+            Err(error) => Err(self.failure("cleaned", &error)),
+        }
+    }
+
+    /// Writes a short object as it is. Returns whether the store keeps versions of its objects.
+    pub(in crate::archive) async fn put(
+        &self,
+        name: &str,
+        bytes: Vec<u8>,
+    ) -> Result<bool, ArchiveError> {
+        let written = self.objects.put(&Path::from(name), bytes.into()).await;
+        let version = written.map_err(|it| self.failure("written", &it))?.version;
+        Ok(version.is_some_and(|it| it != "null"))
+    }
+
+    pub(super) fn upload(self: &Arc<Self>, name: String) -> ObjectUpload {
+        ObjectUpload {
+            store: Arc::clone(self),
+            name,
+            buffer: Vec::new(),
+            parts: None,
+        }
+    }
+
+    fn failure(&self, action: &str, error: &object_store::Error) -> ArchiveError {
+        let mut why = error.to_string();
+        let mut cause = std::error::Error::source(error);
+        while let Some(inner) = cause {
+            why = Some(inner.to_string())
+                .filter(|it| !why.contains(it))
+                .map_or_else(|| why.clone(), |it| format!("{why}: {it}"));
+            cause = inner.source();
+        }
+        ArchiveError::Other(format!(
+            "the archive {} cannot be {action}; check that it exists, has room, and allows this: {why}",
+            self.config.url
+        ))
+    }
+}
+
+impl ObjectUpload {
+    pub(super) async fn write(&mut self, bytes: &[u8]) -> Result<(), ArchiveError> {
+        self.buffer.extend(bytes);
+        // Some servers demand parts of equal size.
+        while self.buffer.len() > PART_BYTES {
+            let rest = self.buffer.split_off(PART_BYTES);
+            let part = std::mem::replace(&mut self.buffer, rest);
+            let written = self.put_part(part).await;
+            written.map_err(|it| self.store.failure("written", &it))?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn finish(mut self) -> Result<(), ArchiveError> {
+        let rest = std::mem::take(&mut self.buffer);
+        let Some(parts) = &mut self.parts else {
+            return self.store.put(&self.name, rest).await.map(drop);
+        };
+        let finished = async {
+            parts.put_part(rest.into()).await?;
+            parts.complete().await
+        };
+        finished
+            .await
+            .map_err(|it| self.store.failure("written", &it))?;
+        self.parts = None;
+        Ok(())
+    }
+
+    async fn put_part(&mut self, part: Vec<u8>) -> object_store::Result<()> {
+        let parts = match self.parts.take() {
+            Some(parts) => parts,
+            None => {
+                self.store
+                    .objects
+                    .put_multipart(&Path::from(&*self.name))
+                    .await?
+            }
+        };
+        self.parts.insert(parts).put_part(part.into()).await
+    }
+}
+
+impl Drop for ObjectUpload {
+    fn drop(&mut self) {
+        if let Some((mut parts, runtime)) = self
+            .parts
+            .take()
+            .zip(tokio::runtime::Handle::try_current().ok())
+        {
+            runtime.spawn(erased(async move { drop(parts.abort().await) }));
+        }
+    }
+}
+
+fn bucket(place: &str, config: &ArchiveConfig) -> Result<Arc<dyn ObjectStore>, String> {
+    let (bucket, prefix) = place.split_once('/').unwrap_or((place, ""));
+    let mut client = AmazonS3Builder::from_env()
+        .with_bucket_name(bucket)
+        .with_retry(RetryConfig {
+            max_retries: RETRIES_MAX,
+            retry_timeout: RETRY_TIME,
+            ..RetryConfig::default()
+        });
+    let is_set = |key: &AmazonS3ConfigKey| client.get_config_value(key).is_some();
+    if !config.instance_role && !CREDENTIALS.iter().any(|keys| keys.iter().all(is_set)) {
+        return Err("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use the role of this machine with `instance_role = true` in [archive]".to_owned());
+    }
+    if let Some(endpoint) = &config.endpoint {
+        client = client.with_endpoint(endpoint);
+        if endpoint.starts_with("http://") {
+            let no_authorities = AmazonS3ConfigKey::Client(ClientConfigKey::NoSystemCertificates);
+            client = client
+                .with_allow_http(true)
+                .with_config(no_authorities, "true");
+        }
+    }
+    // A program that has chosen another provider keeps that one.
+    #[allow(deprecated, reason = "the other provider needs C++ and cmake")]
+    let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
+    let bucket = client.build().map_err(|it| it.to_string())?;
+    Ok(Arc::new(PrefixStore::new(bucket, prefix)))
+}
+
+#[cfg_attr(not(feature = "test-util"), allow(unused_variables))]
+fn folder(path: &str, config: &ArchiveConfig) -> Result<Arc<dyn ObjectStore>, String> {
+    // A new folder might hide a volume that is not mounted.
+    if !std::path::Path::new(path).is_dir() {
+        return Err("there is no such folder; create it, or mount its volume".to_owned());
+    }
+    #[cfg(feature = "test-util")]
+    if quorate::host::is_simulated() {
+        return Ok(simulated_folder(&config.key_file));
+    }
+    let folder = LocalFileSystem::new_with_prefix(path).map_err(|it| it.to_string())?;
+    Ok(Arc::new(folder.with_fsync(true)))
+}
+
+/// Returns a folder in memory with the delays of a bucket, because a simulation has no threads that
+/// could wait for files. Each key file has one, so that the URL can be the same in each run.
+#[cfg(feature = "test-util")]
+fn simulated_folder(key_file: &std::path::Path) -> Arc<dyn ObjectStore> {
+    use std::cell::RefCell;
+    use std::collections::BTreeMap;
+    use std::path::PathBuf;
+
+    use object_store::memory::InMemory;
+    use object_store::throttle::{ThrottleConfig, ThrottledStore};
+
+    thread_local! {
+        static FOLDERS: RefCell<BTreeMap<PathBuf, Arc<InMemory>>> = RefCell::default();
+    }
+    let delay = Duration::from_millis(20);
+    let delays = ThrottleConfig {
+        wait_delete_per_call: delay,
+        wait_get_per_call: delay,
+        wait_list_per_call: delay,
+        wait_put_per_call: delay,
+        ..ThrottleConfig::default()
+    };
+    let folder = FOLDERS.with_borrow_mut(|all| Arc::clone(all.entry(key_file.into()).or_default()));
+    Arc::new(ThrottledStore::new(folder, delays))
+}

@@ -1,0 +1,132 @@
+//! Writes the notes of all nodes as one segment each second, and fewer while nothing changes (H4).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::{Archiver, REVIEW_EVERY};
+use crate::archive::ArchiveError;
+use crate::archive::catalog::SegmentName;
+use crate::archive::coverage::Coverage;
+use crate::archive::objects::ObjectWriter;
+use crate::journal::{ArchiveItem, Tick, TickSet};
+use crate::os::wall_clock;
+use crate::records::WallTime;
+
+/// The name of this work in the log.
+pub(super) const WRITING: &str = "writing";
+
+/// The time after the first answer for a tick in which the other nodes can still join its segment.
+const GATHER_TIME: Duration = Duration::from_millis(300);
+/// The longest time between two segments. Each costs a request, also in a cluster at rest.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// The size in memory from which a segment takes nothing further.
+const SEGMENT_BYTES: usize = 16 << 20;
+/// A tick that is further ahead of the time gets that time noted (H1).
+const AHEAD_MAX: Duration = Duration::from_secs(2);
+
+/// Items and facts for the next segment.
+#[derive(Default)]
+pub(super) struct SegmentInput {
+    pub(super) items: Vec<ArchiveItem>,
+    pub(super) coverage: Coverage,
+    /// For a page of a journal: its first tick, the first one after it, and its time.
+    pub(super) ticks: Option<(Tick, Tick, WallTime)>,
+}
+
+impl Archiver {
+    pub(super) async fn write_segments(self: Arc<Self>, mut inputs: mpsc::Receiver<SegmentInput>) {
+        // The first tick that no segment has followed.
+        let mut next = self
+            .state
+            .lock()
+            .coverage()
+            .followed()
+            .last()
+            .map(|it| it + 1);
+        let (mut coverage, mut written) = (Coverage::default(), Instant::now());
+        // A moment from this tick on has all changes so far.
+        let mut awaited = Some(0);
+        while let Some(first) = inputs.recv().await {
+            let (mut input, deadline) = (Some(first), Instant::now() + GATHER_TIME);
+            let (mut items, mut bytes) = (Vec::new(), 0);
+            while let Some(SegmentInput {
+                items: new,
+                coverage: facts,
+                ticks,
+            }) = input.take()
+            {
+                bytes += new.iter().map(|(id, it)| id.size_with(it)).sum::<usize>();
+                for (id, _) in &new {
+                    coverage.add_item_tick(id.tick);
+                }
+                items.extend(new);
+                coverage.add(&facts);
+                if let Some((from, end, time)) = ticks {
+                    self.add_ticks(
+                        &mut coverage,
+                        &TickSet::of(next.unwrap_or(from), end - 1),
+                        time,
+                    );
+                    next = next.max(Some(end));
+                }
+                if bytes < SEGMENT_BYTES {
+                    input = timeout_at(deadline, inputs.recv()).await.ok().flatten();
+                }
+            }
+            let has_news = {
+                let state = self.state.lock();
+                coverage.cluster.clone_from(&state.cluster);
+                awaited.take_if(|it| state.newest >= Some(*it));
+                let is_new = |lease| !state.coverage().leases.contains_key(lease);
+                !items.is_empty()
+                    || !coverage.bases.is_empty()
+                    || coverage.leases.keys().any(is_new)
+            };
+            if has_news {
+                awaited = next.map(|it| it - 1);
+            }
+            if has_news || awaited.is_some() || written.elapsed() >= PAUSE_MAX {
+                items.sort_unstable_by(|a, b| a.0.cmp(&b.0));
+                // Meanwhile the nodes keep their notes.
+                while self
+                    .note(WRITING, self.write_segment(&items, &coverage).await)
+                    .is_none()
+                {
+                    sleep(REVIEW_EVERY).await;
+                }
+                (coverage, written) = (Coverage::default(), Instant::now());
+            }
+        }
+    }
+
+    /// Notes that all names were followed at these ticks, which had ended at this time.
+    fn add_ticks(&self, coverage: &mut Coverage, ticks: &TickSet, time: WallTime) {
+        for (name, kind) in &self.state.lock().names {
+            coverage.add_name(name, *kind, ticks);
+        }
+        let early = ticks.last().filter(|it| *it > time.after(AHEAD_MAX).0);
+        coverage.early_ticks.extend(early.map(|it| (it, time)));
+    }
+
+    async fn write_segment(
+        &self,
+        items: &[ArchiveItem],
+        coverage: &Coverage,
+    ) -> Result<(), ArchiveError> {
+        let name = SegmentName {
+            level: 0,
+            time: wall_clock::now().into(),
+        }
+        .in_history(&self.history);
+        let mut writer = ObjectWriter::new(&self.store, &name);
+        for item in items {
+            writer.add(item).await?;
+        }
+        writer.finish(coverage).await?;
+        self.state.lock().add_segment(name, coverage);
+        Ok(())
+    }
+}

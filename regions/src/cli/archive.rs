@@ -1,0 +1,59 @@
+//! The commands below `archive`. Their steps are in the module `archive`.
+
+use std::collections::BTreeSet;
+
+use clap::Subcommand;
+
+use super::Exit;
+use super::backup::holders;
+use crate::Config;
+use crate::archive::arguments::{EraseArguments, ExtractArguments, RunArguments, StatesArguments};
+use crate::archive::{ArchiveStore, erase, extract, run, states, verify};
+use crate::terminal::Printer;
+
+#[derive(Subcommand)]
+pub(super) enum ArchiveCommand {
+    /// Follow all saves of the cluster, and write them to the archive; runs until it is stopped
+    Run(RunArguments),
+    /// Print the history of one actor as JSON Lines; needs no cluster
+    States(StatesArguments),
+    /// Read all objects, and name the moments and the gaps; needs no cluster
+    Verify,
+    /// Write a backup of one moment to a file; needs no cluster
+    Extract(ExtractArguments),
+    /// Remove a key that was deleted from all of the history
+    Erase(EraseArguments),
+}
+
+/// Runs a command. The outer error has been printed.
+pub(super) async fn outcome(
+    command: ArchiveCommand,
+    config: Config,
+    printer: &mut Printer<'_>,
+) -> Result<Result<(), String>, Exit> {
+    let store = ArchiveStore::open(&config).map_err(|why| printer.fail(why))?;
+    let outcome = match command {
+        ArchiveCommand::Run(arguments) => {
+            let holders = holders(config, printer).await?;
+            run::run(&holders, store, arguments, printer).await
+        }
+        ArchiveCommand::States(arguments) => {
+            printer.reserve_for_data();
+            states::states(&store, &arguments, printer).await
+        }
+        ArchiveCommand::Verify => verify::verify(&store, printer).await,
+        ArchiveCommand::Extract(arguments) => extract::extract(&store, &arguments, printer).await,
+        ArchiveCommand::Erase(arguments) if arguments.without_cluster => {
+            erase::erase(&store, None, &arguments, printer).await
+        }
+        ArchiveCommand::Erase(arguments) => {
+            let holders = holders(config, printer).await.inspect_err(|_| {
+                printer.line("Nothing was erased. If the cluster is gone, add --without-cluster.");
+            })?;
+            let erased = erase::erase(&store, Some(&holders), &arguments, printer).await;
+            holders.end(BTreeSet::new()).await;
+            erased
+        }
+    };
+    Ok(outcome.map_err(String::from))
+}
