@@ -5,7 +5,7 @@
 //! - `history`, `observer`: check the replies, and the instances that have acted.
 //! - `planted`: deliberate faults, which the sweeps must find.
 //! - `bank`: the same for tables and durable sends.
-//! - `backups`: the same for backups and restores.
+//! - `backups`: the same for backups, archives and restores.
 //! - `handlers`: the same for methods that fail in each possible way.
 //! - `forms`: a rolling upgrade between the forms of a saved state.
 //! - `effects`: the same for work outside of the cluster, and its answers.

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 
+use quorate::host::world::elapsed;
 use quorate::testing::random_below;
 use quorate::{ReadError, Table};
 use quorate_regions::prelude::*;
@@ -15,8 +16,9 @@ static NOTES: Table<u8, String> = Table::new("notes");
 static RESCUED: Table<u8, Books> = Table::new("rescued");
 
 thread_local! {
-    /// The books of each save that an account has begun on any node, in the order of their stamps.
-    static SAVES: RefCell<Vec<Books>> = RefCell::default();
+    /// The books of each save that an account has begun on any node, in the order of their stamps,
+    /// each with the time of the world.
+    static SAVES: RefCell<Vec<(Books, Duration)>> = RefCell::default();
     /// Whether the accounts refuse some credits.
     pub(super) static REFUSES: Cell<bool> = const { Cell::new(true) };
 }
@@ -190,13 +192,22 @@ impl Account {
 impl Books {
     /// Returns whether an account has tried to save exactly these books.
     pub(super) fn were_saved(&self) -> bool {
-        SAVES.with_borrow(|saves| saves.get(self.stamp as usize) == Some(self))
+        SAVES.with_borrow(|saves| {
+            saves
+                .get(self.stamp as usize)
+                .is_some_and(|it| it.0 == *self)
+        })
+    }
+
+    /// Returns the time of the world at which the save of these books has begun.
+    pub(super) fn began(&self) -> Duration {
+        SAVES.with_borrow(|saves| saves[self.stamp as usize].1)
     }
 
     fn stamp_anew(&mut self) -> u32 {
         SAVES.with_borrow_mut(|saves| {
             self.stamp = saves.len() as u32;
-            saves.push(self.clone());
+            saves.push((self.clone(), elapsed()));
         });
         self.stamp
     }

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::path::PathBuf;
+use std::time::SystemTime;
 
 use futures_util::future::join_all;
 use quorate::CallError;
@@ -18,7 +19,7 @@ use crate::sweeps::{REGIONS, pause};
 
 /// The account 0 is a singleton, and the others are keys.
 static FIRST: Name<Account> = Name::new("first");
-static KEYS: Name<Account> = Name::new("accounts");
+pub(super) static KEYS: Name<Account> = Name::new("accounts");
 const CUSTOMERS: usize = 8;
 const ROUND_TRIPS: [(&str, &str, Duration); 3] = [
     ("east", "south", Duration::from_millis(60)),
@@ -32,8 +33,8 @@ pub(super) struct Bank {
     pub(super) is_faultless: Cell<bool>,
     /// The last exact backup that has money under way.
     pub(super) restorable: RefCell<Option<PathBuf>>,
-    /// The stamp of the last confirmed save of each account.
-    confirmed: RefCell<[u32; ACCOUNTS]>,
+    /// The time, the account and the stamp of each confirmed save.
+    confirmed: RefCell<Vec<(SystemTime, u8, u32)>>,
 }
 
 impl Bank {
@@ -83,6 +84,15 @@ impl Bank {
         self.confirmed.take();
     }
 
+    /// Returns the stamp of the last save of each account that was confirmed before a time.
+    pub(super) fn confirmed_before(&self, time: SystemTime) -> [u32; ACCOUNTS] {
+        let mut stamps = [0; ACCOUNTS];
+        for (_, number, stamp) in self.confirmed.borrow().iter().filter(|it| it.0 < time) {
+            stamps[usize::from(*number)] = stamps[usize::from(*number)].max(*stamp);
+        }
+        stamps
+    }
+
     /// Takes an ordinary backup. A wrong one panics, and the error is the output of a failed one.
     pub(super) async fn backup(&self, node: &TestNode) -> Result<Export, String> {
         Ok(self.take(node, "backup", Duration::ZERO).await?.1)
@@ -116,7 +126,7 @@ impl Bank {
         let file = node
             .config_file()
             .with_file_name(format!("{}.jsonl", random_below(u64::MAX)));
-        let confirmed = *self.confirmed.borrow();
+        let confirmed = self.confirmed_before(SystemTime::now());
         command::run(node, words, &file, stall).await?;
         let export = Export::of(&file).await;
         for (books, stamp) in export.books.iter().zip(confirmed) {
@@ -150,9 +160,8 @@ impl Bank {
     }
 
     fn note_reply(&self, number: u8, reply: Result<Saved, CallError>) {
-        let confirmed = &mut self.confirmed.borrow_mut()[usize::from(number)];
         match reply {
-            Ok(Ok(stamp)) => *confirmed = stamp.max(*confirmed),
+            Ok(Ok(stamp)) => (self.confirmed.borrow_mut()).push((SystemTime::now(), number, stamp)),
             failed if self.is_faultless.get() => observer::violate(format!(
                 "a call to the account {number} has failed without a fault: {failed:?}"
             )),

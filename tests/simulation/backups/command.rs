@@ -14,6 +14,7 @@ use quorate_regions::cli::{self, Exit};
 use quorate_regions::testing::TestNode;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 thread_local! {
@@ -43,12 +44,8 @@ pub(super) async fn run(
     let folder = file.with_file_name("").display().to_string();
     let shown = command.replace(&folder, "");
     note(format_args!("`{shown}` begins on {}", node.name()));
-    let mut words: Vec<OsString> = vec![
-        "quorate".into(),
-        "--config".into(),
-        node.config_file().into(),
-    ];
-    words.extend(command.split(' ').map(Into::into).chain([file.into()]));
+    let mut words = words_for(node, command);
+    words.push(file.into());
     let runtime = RUNTIMES.with_borrow(|it| it[node.name()].clone());
     let task = runtime.spawn(async move {
         let mut terminal = Terminal(watch::Sender::default());
@@ -84,16 +81,46 @@ pub(super) async fn run(
     outcome
 }
 
+/// Starts a command that dies with its node, or when the result is dropped.
+pub(super) fn spawn(node: &TestNode, command: &str) -> JoinSet<Result<String, String>> {
+    let (mut task, runtime) = (
+        JoinSet::new(),
+        RUNTIMES.with_borrow(|it| it[node.name()].clone()),
+    );
+    task.spawn_on(output_of(words_for(node, command)), &runtime);
+    task
+}
+
+/// Runs a command with the file of a node, on the machine of the test.
+pub(super) async fn run_here(node: &TestNode, command: &str) -> Result<String, String> {
+    output_of(words_for(node, command)).await
+}
+
 /// Returns the output of a command that needs no cluster.
 pub(super) async fn read(command: &str, file: &Path) -> String {
-    let (words, mut output) = (
-        ["quorate".into(), command.into(), OsString::from(file)],
-        Vec::new(),
-    );
+    let output = output_of(vec!["quorate".into(), command.into(), file.into()]).await;
+    output.unwrap_or_else(|output| panic!("`{command}` has failed: {output}"))
+}
+
+fn words_for(node: &TestNode, command: &str) -> Vec<OsString> {
+    let mut words = vec![
+        "quorate".into(),
+        "--config".into(),
+        node.config_file().into(),
+    ];
+    words.extend(command.split(' ').map(OsString::from));
+    words
+}
+
+async fn output_of(words: Vec<OsString>) -> Result<String, String> {
+    let mut output = Vec::new();
     let exit = cli::run(words, &mut output, false).await;
     let output = String::from_utf8(output).unwrap();
-    assert_eq!(exit, Exit::Well, "`{command}` has failed: {output}");
-    output
+    if exit == Exit::Well {
+        Ok(output)
+    } else {
+        Err(output)
+    }
 }
 
 impl Write for Terminal {

@@ -1,5 +1,6 @@
 //! Reads a backup through `quorate export`, and checks the accounts in it.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde::Deserialize as _;
@@ -13,16 +14,22 @@ use super::command;
 pub(super) struct Export {
     pub(super) books: Vec<Books>,
     unsent: Vec<Transfer>,
+    /// The keys that are no accounts.
+    pub(super) vouchers: BTreeSet<String>,
 }
 
 impl Export {
     /// Checks that each account appears once, and is of one moment (B1, B2).
     pub(super) async fn of(file: &Path) -> Self {
-        let mut accounts = vec![Vec::new(); ACCOUNTS];
+        let (mut accounts, mut vouchers) = (vec![Vec::new(); ACCOUNTS], BTreeSet::new());
         for line in command::read("export", file).await.lines() {
             let line: Value = serde_json::from_str(line).unwrap();
             let number = match line["key"].as_str().unwrap() {
                 "" => 0,
+                key if key.starts_with('v') => {
+                    vouchers.insert(key.to_owned());
+                    continue;
+                }
                 key => key.parse().unwrap(),
             };
             accounts[number].push(line);
@@ -39,6 +46,7 @@ impl Export {
             unsent: unsent
                 .map(|it| Transfer::deserialize(&it["arguments"]["transfer"]).unwrap())
                 .collect(),
+            vouchers,
         }
     }
 
@@ -56,6 +64,11 @@ impl Export {
             cents[usize::from(transfer.to)] += transfer.cents;
         }
         cents
+    }
+
+    /// Returns whether some keyed account has so many notes that they need rows.
+    pub(super) fn has_rows(&self) -> bool {
+        (self.books[1..].iter()).any(|it| it.notes.iter().flatten().count() > 2)
     }
 
     pub(super) fn has_unsent(&self) -> bool {

@@ -4,8 +4,10 @@
 //! - `bank`: the cluster and its customers; it takes and checks each backup.
 //! - `command`: runs `quorate`; `export` reads a backup through it.
 //! - `restore`: brings a backup into a new cluster, or into the running one.
+//! - `archive`: the same bank, restored to each second.
 
 mod account;
+mod archive;
 mod bank;
 mod command;
 mod export;

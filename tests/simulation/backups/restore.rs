@@ -101,7 +101,7 @@ pub(super) async fn into_running_cluster(bank: &Bank, file: &Path) -> Outcome {
 }
 
 /// Checks that each message of the backup has arrived once, and no other.
-async fn check_books(bank: &Bank, node: &TestNode, original: &Export) -> Outcome {
+pub(super) async fn check_books(bank: &Bank, node: &TestNode, original: &Export) -> Outcome {
     await_delivery(bank, node).await?;
     for (number, cents) in (0..).zip(original.final_cents()) {
         let books = account(node, number).books().await?;
