@@ -1,4 +1,5 @@
 //! Restores while 0.1.2 and the present version meet. They work without a hold, and with a warning.
+//! An archive does not begin then.
 
 use std::path::Path;
 
@@ -32,6 +33,10 @@ async fn a_key_is_restored_with_released_nodes_and_with_a_released_command() {
     for number in 0..nodes.len() {
         let printed = restore(&nodes[0], dir.path(), &new_command, &format!("g{number}")).await;
         assert!(printed.contains(WARNING), "{printed}");
+        let refusal = refused_archive(dir.path(), &new_command).await;
+        let upgraded = refusal.matches("its file has no section").count();
+        assert_eq!(upgraded, number, "{refusal}");
+        assert_eq!(refusal.lines().count(), 1 + nodes.len(), "{refusal}");
         nodes[number].end(Signal::TERM).await;
         nodes[number].start(&new);
         all_work(&mut nodes).await;
@@ -44,6 +49,19 @@ async fn a_key_is_restored_with_released_nodes_and_with_a_released_command() {
     for node in &mut nodes {
         node.end(Signal::KILL).await;
     }
+}
+
+/// Returns the output of `archive run`, which has a line for each node that keeps no journal.
+async fn refused_archive(dir: &Path, command: &str) -> String {
+    std::fs::write(dir.join("archive-key"), "k".repeat(32)).expect("a file");
+    let mut command = Command::new(command);
+    command.current_dir(dir).env("QUORATE_ARCHIVE_URL", ".");
+    command.env("QUORATE_ARCHIVE_KEY_FILE", "archive-key");
+    let output = command.args(["--config", "n0.toml", "archive", "run"]);
+    let output = output.output().await.expect("the command runs");
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(printed.contains("upgrade these nodes first"), "{printed}");
+    printed
 }
 
 /// Takes a new ledger back from two lines to one, and returns the output of the restore.

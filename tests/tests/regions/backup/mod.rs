@@ -3,6 +3,7 @@
 //! `cart` is the actor, and `world` the cluster. `files` and `fuzz` read `sample.jsonl`, a backup
 //! of a child with a table, a reminder, an idempotency key and an unsent message.
 
+mod archive;
 mod cart;
 mod exact;
 mod files;

@@ -161,16 +161,21 @@ impl World {
         [self.till(), self.cart("ann"), self.job("job")]
     }
 
-    /// Restarts all nodes with a setting such as `node.paused`; `None` removes it.
-    pub(super) async fn restart_with(&self, setting: &str, value: Option<toml::Value>) {
+    /// Changes a setting such as `node.paused` in the files of all nodes; `None` removes it.
+    pub(super) fn set_in_files(&self, setting: &str, value: Option<&toml::Value>) {
         let (section, key) = setting.split_once('.').unwrap();
         for file in self.cluster.nodes().map(TestNode::config_file) {
             let mut config: toml::Table = fs::read_to_string(file).unwrap().parse().unwrap();
             let section = config[section].as_table_mut().unwrap();
             section.remove(key);
-            section.extend(value.clone().map(|it| (key.to_owned(), it)));
+            section.extend(value.map(|it| (key.to_owned(), it.clone())));
             fs::write(file, config.to_string()).unwrap();
         }
+    }
+
+    /// Restarts all nodes with a setting that is [changed](Self::set_in_files).
+    pub(super) async fn restart_with(&self, setting: &str, value: Option<toml::Value>) {
+        self.set_in_files(setting, value.as_ref());
         try_join_all(self.cluster.nodes().map(TestNode::restart))
             .await
             .unwrap();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate::prelude::*;
 use quorate_regions::cli::Exit;
+use quorate_regions::generate_secret;
 use tests::three_regions::until;
 
 use super::{DENIED, PURSES, ROLES, Site};
@@ -13,7 +14,7 @@ const READ: &str = "backup operator";
 const CHANGE: &str = "operator";
 
 /// The commands that ask a cluster, and the roles that may. `ROLE` stands for the one that asks.
-const DECISIONS: [(&str, &str); 29] = [
+const DECISIONS: [(&str, &str); 30] = [
     ("discover @regions.toml", "client viewer backup operator"),
     ("status", VIEW),
     ("nodes", VIEW),
@@ -27,6 +28,7 @@ const DECISIONS: [(&str, &str); 29] = [
     ("messages purses ann", READ),
     ("backup @ROLE.backup --name purses", READ),
     ("backup @ROLE.exact --name purses --exact", READ),
+    ("archive run", READ),
     (
         "restore @first --name purses --replace --undo @ROLE.undo",
         CHANGE,
@@ -54,6 +56,9 @@ const LOCAL: [&str; 6] = ["check", "issue", "verify", "export", "completions", "
 async fn each_role_may_use_its_commands_and_no_others() {
     let site = Site::new();
     let (cluster, ()) = tokio::join!(site.start(), site.issue_roles());
+    // The node keeps no journal, so `archive run` ends for each role.
+    let (folder, key) = (site.path(""), site.write("key", &generate_secret()));
+    let site = site.with(|it| it.set("archive.url", folder).set("archive.key_file", key));
     let (exit, output) = site.run("", "backup @first --name purses").await;
     assert_eq!(exit, Exit::Well, "{output}");
     for (command, roles) in DECISIONS {
