@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 
 use quorate_regions::Client;
-use quorate_regions::config::ConfigBuilder;
+use quorate_regions::config::{ConfigBuilder, Setting};
 use quorate_regions::prelude::*;
 
 use super::cost::{Servers, call_all};
@@ -26,7 +26,7 @@ const SPREADING: Duration = Duration::from_secs(8);
 #[derive(Clone, Copy)]
 pub(super) struct Layout<'a> {
     pub(super) name: &'a str,
-    /// The variant of the nodes' program: `plain`, `indexed` or `forms`.
+    /// The variant of the nodes' program: `plain`, `indexed`, `forms` or `wallets`.
     pub(super) program: &'a str,
     pub(super) regions: usize,
     /// The voters of each region.
@@ -38,6 +38,8 @@ pub(super) struct Layout<'a> {
     pub(super) database: Option<&'a str>,
     /// The most memory of each node, in MiB.
     pub(super) memory_max: Option<u64>,
+    /// Further keys of the nodes' files.
+    pub(super) keys: &'a [(&'a str, Setting)],
 }
 
 pub(super) struct RunningCluster {
@@ -45,7 +47,7 @@ pub(super) struct RunningCluster {
     pub(super) carts: KeyedActors<Cart>,
     pub(super) dir: PathBuf,
     pub(super) client: Client,
-    nodes: usize,
+    addresses: Vec<SocketAddr>,
     has_database: bool,
 }
 
@@ -59,6 +61,7 @@ impl Layout<'_> {
         have_records: true,
         database: None,
         memory_max: None,
+        keys: &[],
     };
     pub(super) const THREE_REGIONS: Layout<'static> = Layout {
         name: "3 regions",
@@ -94,13 +97,31 @@ impl Layout<'_> {
                 .set("postgres.url_file", dir.join("url"))
                 .set("singletons.carts.store", "postgres");
         }
-        Ok(config)
+        let keys = self.keys.iter().cloned();
+        Ok(keys.fold(config, |config, (key, value)| config.set(key, value)))
     }
 }
 
 impl RunningCluster {
     /// Starts the nodes in a new folder of `dir`, and returns when each shard has answered.
     pub(super) async fn start(dir: &Path, layout: Layout<'_>) -> Outcome<Self> {
+        let mut cluster = Self::launch(dir, layout).await?;
+        cluster.until_spread().await.map(|()| cluster)
+    }
+
+    /// Starts nodes that run no actors.
+    pub(super) async fn start_paused(dir: &Path, layout: Layout<'_>) -> Outcome<Self> {
+        let keys = &[layout.keys, &[("node.paused", ["*"].into())]].concat();
+        Self::launch(dir, Layout { keys, ..layout }).await
+    }
+
+    pub(super) async fn restart_unpaused(&mut self, layout: Layout<'_>) -> Outcome {
+        self.stop().await?;
+        spawn_nodes(&mut self.testbed, &self.dir, layout, &self.addresses).await?;
+        self.until_spread().await
+    }
+
+    async fn launch(dir: &Path, layout: Layout<'_>) -> Outcome<Self> {
         let (dir, nodes) = (
             dir.join(layout.name),
             layout.regions * layout.voters + layout.further,
@@ -111,38 +132,28 @@ impl RunningCluster {
             Testbed::with_rig(Tallies::default(), PATIENCE),
         );
         let addresses: Vec<_> = (0..nodes).map(|_| ports.take()).collect::<Result<_, _>>()?;
-        let limit = layout
-            .memory_max
-            .map(|mib| ["prlimit".to_owned(), format!("--data={}", mib << 20)]);
-        for node in 0..nodes {
-            let file = dir.join(format!("n{node}.toml"));
-            fs::write(&file, layout.config(&dir, node, &addresses)?.to_string())?;
-            let mut command = this_program(limit.as_ref().map_or(&[], |it| it))?;
-            testbed.spawn(
-                node,
-                command.arg("node").arg(&file).arg(layout.program),
-                Some(file.with_extension("log")),
-            )?;
-        }
-        testbed.until_ready(0..nodes).await?;
-        if nodes > 1 {
-            testbed.pass(SPREADING).await?;
-        }
+        spawn_nodes(&mut testbed, &dir, layout, &addresses).await?;
         let client = Client::connect(layout.config(&dir, 0, &addresses)?.build()?).await?;
-        let (carts, probes) = (client.keyed(CARTS), client.keyed(CARTS));
+        Ok(Self {
+            testbed,
+            carts: client.keyed(CARTS),
+            dir,
+            addresses,
+            has_database: layout.database.is_some(),
+            client,
+        })
+    }
+
+    async fn until_spread(&mut self) -> Outcome {
+        if self.addresses.len() > 1 {
+            self.testbed.pass(SPREADING).await?;
+        }
+        let probes = self.carts.clone();
         let probe = move |number| {
             let cart = probes.get(&format!("probe-{number}"));
             async move { Ok(cart.count().timeout(PATIENCE).await.map(drop)?) }
         };
-        call_all(1_000, 64, probe).await?;
-        Ok(Self {
-            testbed,
-            carts,
-            dir,
-            nodes,
-            has_database: layout.database.is_some(),
-            client,
-        })
+        call_all(1_000, 64, probe).await
     }
 
     /// Returns the database if there is one, and else the nodes.
@@ -150,7 +161,7 @@ impl RunningCluster {
         if self.has_database {
             return Servers::Named("postgres");
         }
-        let nodes = (0..self.nodes).filter_map(|it| self.testbed.process(it));
+        let nodes = (0..self.addresses.len()).filter_map(|it| self.testbed.process(it));
         Servers::Processes(nodes.map(|it| it.node().as_raw_pid()).collect())
     }
 
@@ -188,4 +199,27 @@ impl RunningCluster {
         self.testbed.pass(Duration::from_millis(100)).await?;
         self.testbed.kill_all().await
     }
+}
+
+/// Writes the files of the nodes, starts them, and waits until they have joined.
+async fn spawn_nodes(
+    testbed: &mut Testbed<Tallies>,
+    dir: &Path,
+    layout: Layout<'_>,
+    addresses: &[SocketAddr],
+) -> Outcome {
+    let limit = layout
+        .memory_max
+        .map(|mib| ["prlimit".to_owned(), format!("--data={}", mib << 20)]);
+    for node in 0..addresses.len() {
+        let file = dir.join(format!("n{node}.toml"));
+        fs::write(&file, layout.config(dir, node, addresses)?.to_string())?;
+        let mut command = this_program(limit.as_ref().map_or(&[], |it| it))?;
+        testbed.spawn(
+            node,
+            command.arg("node").arg(&file).arg(layout.program),
+            Some(file.with_extension("log")),
+        )?;
+    }
+    testbed.until_ready(0..addresses.len()).await
 }

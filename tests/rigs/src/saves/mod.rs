@@ -6,9 +6,11 @@
 //! - `crawl`, `flood`: more keys than fit into memory, and more calls than can be answered.
 //! - `forms`: the same save by hand, pipelined and autosaved.
 //! - `index`: the fill of an index, and its pages.
+//! - `archive`: the drills and the costs of an archive in S3.
 //!
 //! `benches/README.md` has the method and the figures.
 
+mod archive;
 mod cluster;
 mod cost;
 mod crawl;
@@ -20,6 +22,8 @@ mod peers;
 
 use std::path::Path;
 use std::process::ExitCode;
+
+use quorate_regions::cli;
 
 use self::cluster::{Layout, RunningCluster};
 use self::cost::Costs;
@@ -35,11 +39,17 @@ const USAGE: &str = "usage: saves MODE
   postgres DATABASE_URL    one node on an empty database of this machine, beside pgbench
   crawl KEYS [MIB]         reads each key once, on a node with at most so much memory
   index KEYS               adds an index to so many keys, and reads pages
+  archive-drills WEED      loses nine nodes, and undoes a bad deploy, with this SeaweedFS as S3
+  archive-cost WEED        three voters with an archive, beside three without
+  archive-scale WEED KEYS  the gap of a crash, a key's history, and the memory of the commands
   flood saves|once|cpu FACTOR...    sends three regions so many times their capacity
   flood-figures saves|once|cpu FACTOR...    the same, but only lists unexpected errors";
 
 /// Runs the driver, or one of its nodes.
 pub fn main() -> ExitCode {
+    if std::env::args().nth(1).is_some_and(|it| it == "quorate") {
+        return on_this_thread(command());
+    }
     log_to_stderr();
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
@@ -58,6 +68,12 @@ pub fn main() -> ExitCode {
     })
 }
 
+/// Runs the command `quorate`, so that the rig needs no second program.
+async fn command() -> ExitCode {
+    let exit = cli::run(std::env::args_os().skip(1), &mut std::io::stdout(), false).await;
+    ExitCode::from(exit as u8)
+}
+
 async fn drive(arguments: &[&str]) -> Outcome {
     let folder = tempfile::tempdir()?;
     let dir = folder.path();
@@ -68,6 +84,9 @@ async fn drive(arguments: &[&str]) -> Outcome {
         ["etcd", program] => beside_etcd(dir, program).await,
         ["nodes"] => with_further_nodes(dir).await,
         ["forms"] => forms::run(dir).await,
+        ["archive-drills", weed] => archive::drills(dir, weed).await,
+        ["archive-cost", weed] => archive::cost(dir, weed).await,
+        ["archive-scale", weed, keys] => archive::scale(dir, weed, keys.parse()?).await,
         ["postgres", url] => beside_pgbench(dir, url).await,
         ["crawl", keys] => crawl::run(dir, keys.parse()?, None).await,
         ["crawl", keys, mib] => crawl::run(dir, keys.parse()?, Some(mib.parse()?)).await,
