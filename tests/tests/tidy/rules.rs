@@ -4,7 +4,7 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 13] = [
+const PAGES: [(char, &[&str], &str); 14] = [
     (
         'Z',
         &[
@@ -29,6 +29,11 @@ const PAGES: [(char, &[&str], &str); 13] = [
         'B',
         &["framework/src", "regions/src", "tests/tests"],
         "docs/internals/backup.md",
+    ),
+    (
+        'H',
+        &["framework/src", "regions/src", "tests/tests"],
+        "docs/internals/archive.md",
     ),
     (
         'D',
