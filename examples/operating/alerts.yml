@@ -135,13 +135,20 @@ groups:
         annotations:
           summary: A credential with the role {{ $labels.role }} is in use, and expires within 14 days.
           action: Issue a new one. The logs of the nodes have its name, after "a credential in use".
+      - alert: QuorateArchiveBehind
+        expr: min(quorate_archive_age_seconds) > 300
+        annotations:
+          summary: The archive can restore nothing of the last five minutes.
+          action: Run `quorate status`, and read the output of `quorate archive run`.
       - alert: QuorateBackupMissing
         # The first two lines find the names that run, and already ran 26 hours ago. A node forgets
-        # the time of the last backup when it restarts, so the third line looks back.
+        # the time of the last backup when it restarts, so the third line looks back. A cluster with an
+        # archive needs no nightly backup.
         expr: |
           max by (name) (max_over_time(quorate_moves_total[1h])) > 0
           and max by (name) (max_over_time(quorate_moves_total[1h] offset 26h)) > 0
           unless max by (name) (max_over_time(quorate_backup_timestamp_seconds[26h])) > time() - 26 * 3600
+          unless on () quorate_archive_age_seconds
         annotations:
           summary: There has been no backup of {{ $labels.name }} for 26 hours.
           action: Read the log of the nightly job, and run `quorate backup`.

@@ -180,6 +180,26 @@ tests:
             exp_annotations:
               summary: The records on c have used most of their room on disk.
               action: Enlarge the volume of its data directory, or delete keys.
+  # A cluster with an archive, whose command stops after 27 h. Node b is cut off from it earlier.
+  - interval: 30m
+    input_series:
+      - series: quorate_moves_total{name="global/carts", cause="first-start", instance="a"}
+        values: 64x60
+      - series: quorate_archive_age_seconds{instance="a"}
+        values: 2x54 1802+1800x5
+      - series: quorate_archive_age_seconds{instance="b"}
+        values: 2x50 1802+1800x9
+    alert_rule_test:
+      - eval_time: 27h
+        alertname: QuorateBackupMissing
+      - eval_time: 27h
+        alertname: QuorateArchiveBehind
+      - eval_time: 28h
+        alertname: QuorateArchiveBehind
+        exp_alerts:
+          - exp_annotations:
+              summary: The archive can restore nothing of the last five minutes.
+              action: Run `quorate status`, and read the output of `quorate archive run`.
   # A cluster that never had a backup.
   - interval: 30m
     input_series:

@@ -23,14 +23,13 @@ services:
     hostname: eu-central
     environment: { QUORATE_NODE_REGION: eu-central }
     volumes: ["eu-central:/var/lib/shop", "./private:/run/secrets/shop:ro"]
-  backup:
+  archive:
     <<: *shop
-    profiles: [backup]
-    restart: "no"
+    profiles: [archive]
     init: true
-    entrypoint: [/usr/local/bin/shop-backup, /var/backups/shop]
-    environment: { QUORATE_NODE_REGION: us-east, QUORATE_TLS_CREDENTIAL_FILE: /run/secrets/shop/nightly.pem }
-    volumes: ["/var/backups/shop:/var/backups/shop", "./nightly.pem:/run/secrets/shop/nightly.pem:ro"]
+    entrypoint: [/usr/local/bin/quorate, archive, run]
+    environment: { QUORATE_NODE_REGION: us-east, QUORATE_TLS_CREDENTIAL_FILE: /run/secrets/shop/archiver.pem }
+    volumes: ["/var/backups/shop:/var/backups/shop", "./archiver:/run/secrets/shop:ro"]
 
 volumes: { us-east: {}, us-west: {}, eu-central: {} }
 configs: { regions: { file: ./compose.toml } }
