@@ -101,8 +101,9 @@ fn old_moments_expire_and_the_others_stay_whole() {
         )
         .0?;
         let kept = SystemTime::now().duration_since(archive.check_moments().await?[0])?;
+        // A base, a merged segment and a round of the upkeep each add up to one such minute.
         assert!(
-            (60 * SECOND..220 * SECOND).contains(&kept),
+            (60 * SECOND..255 * SECOND).contains(&kept),
             "the archive keeps {kept:?}"
         );
         Outcome::Ok(())

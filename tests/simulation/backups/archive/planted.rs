@@ -41,7 +41,7 @@ fn finds_a_journal_without_rows() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_tick_that_is_closed_too_early() {
-    is_found(Mutation::ClaimsPresentTick, faultless, LACKS);
+    is_found(Mutation::ClaimsPresentTick, after_the_bases, LACKS);
 }
 
 #[test]
@@ -80,8 +80,22 @@ fn finds_a_base_that_serves_too_early() {
 #[ignore = "slow: .ci/run planted"]
 fn the_scenarios_pass_without_a_fault() {
     Simulation::new().run(faultless);
+    Simulation::new().run(after_the_bases);
     Simulation::new().run(crashed_with_tails);
     Simulation::new().run(overflow);
+}
+
+/// Checks only moments that lie well after the first one.
+async fn after_the_bases() -> Outcome {
+    let archive = ArchivedBank::open(&[1, 1, 1], |it| it).await?;
+    let work = async {
+        sleep(15 * SECOND).await;
+        archive.forget_timeline();
+        archive.during(sleep(10 * SECOND)).await;
+    };
+    let node = async || archive.bank.cluster.any_node().await;
+    archive.followed(node, work).await;
+    archive.check_moments().await.map(drop)
 }
 
 /// No account runs after the crash, so its rows lack the changes of its last save.
