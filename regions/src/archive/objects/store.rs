@@ -65,12 +65,14 @@ impl ArchiveStore {
         let keys = ArchiveKeyRing::read(&config.key_file)?;
         let objects = match config.url.split_once("://") {
             Some(("s3", place)) => bucket(place, &config),
-            Some(("file", path)) => folder(path, &config),
-            None => folder(&config.url, &config),
+            Some(("file", path)) => folder(path),
+            None => folder(&config.url),
             Some(_) => Err("write s3://BUCKET/PREFIX, or the path of a folder".to_owned()),
         };
         let objects =
             objects.map_err(|why| format!("the archive {} cannot be opened: {why}", config.url))?;
+        #[cfg(feature = "test-util")]
+        let objects = simulated_folder(&config.key_file).unwrap_or(objects);
         Ok(Arc::new(Self {
             objects,
             config,
@@ -251,24 +253,19 @@ fn bucket(place: &str, config: &ArchiveConfig) -> Result<Arc<dyn ObjectStore>, S
     Ok(Arc::new(PrefixStore::new(bucket, prefix)))
 }
 
-#[cfg_attr(not(feature = "test-util"), allow(unused_variables))]
-fn folder(path: &str, config: &ArchiveConfig) -> Result<Arc<dyn ObjectStore>, String> {
+fn folder(path: &str) -> Result<Arc<dyn ObjectStore>, String> {
     // A new folder might hide a volume that is not mounted.
     if !std::path::Path::new(path).is_dir() {
         return Err("there is no such folder; create it, or mount its volume".to_owned());
-    }
-    #[cfg(feature = "test-util")]
-    if quorate::host::is_simulated() {
-        return Ok(simulated_folder(&config.key_file));
     }
     let folder = LocalFileSystem::new_with_prefix(path).map_err(|it| it.to_string())?;
     Ok(Arc::new(folder.with_fsync(true)))
 }
 
-/// Returns a folder in memory with the delays of a bucket, because a simulation has no threads that
-/// could wait for files. Each key file has one, so that the URL can be the same in each run.
+/// Returns a folder in memory with the delays of a bucket during a simulation, which has no threads
+/// that could wait for files. Each key file has one, so that the URL can be the same in each run.
 #[cfg(feature = "test-util")]
-fn simulated_folder(key_file: &std::path::Path) -> Arc<dyn ObjectStore> {
+fn simulated_folder(key_file: &std::path::Path) -> Option<Arc<dyn ObjectStore>> {
     use std::cell::RefCell;
     use std::collections::BTreeMap;
     use std::path::PathBuf;
@@ -279,6 +276,9 @@ fn simulated_folder(key_file: &std::path::Path) -> Arc<dyn ObjectStore> {
     thread_local! {
         static FOLDERS: RefCell<BTreeMap<PathBuf, Arc<InMemory>>> = RefCell::default();
     }
+    if !quorate::host::is_simulated() {
+        return None;
+    }
     let delay = Duration::from_millis(20);
     let delays = ThrottleConfig {
         wait_delete_per_call: delay,
@@ -288,5 +288,5 @@ fn simulated_folder(key_file: &std::path::Path) -> Arc<dyn ObjectStore> {
         ..ThrottleConfig::default()
     };
     let folder = FOLDERS.with_borrow_mut(|all| Arc::clone(all.entry(key_file.into()).or_default()));
-    Arc::new(ThrottledStore::new(folder, delays))
+    Some(Arc::new(ThrottledStore::new(folder, delays)))
 }

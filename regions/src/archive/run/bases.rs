@@ -1,12 +1,12 @@
 //! Copies each part whose notes follow no base, and each other part once a day (H6).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 
+use super::schedule::BaseSchedule;
 use super::segments::{SegmentInput, WRITING};
 use super::{Archiver, REVIEW_EVERY};
 use crate::archive::ArchiveError;
@@ -18,86 +18,33 @@ use crate::backup::protocol::{BackupRequest, BasePage, BasePosition};
 use crate::id::Part;
 use crate::os::random;
 
-/// The age at which a part gets a new base, unless `keep` is shorter.
-const BASE_EVERY: Duration = Duration::from_hours(24);
-/// The most bases that close gaps at once. The daily ones are taken one by one, to spare the calls.
-const BASES_MAX: usize = 8;
-/// The time for which a part must lack a base. After a move, the notes of its two holders may
-/// arrive in different segments.
-const PATIENCE: Duration = Duration::from_secs(2);
-
 impl Archiver {
     pub(super) async fn take_bases(self: Arc<Self>) {
-        let (mut tasks, mut running) = (JoinSet::new(), BTreeSet::new());
-        // The parts that need a base, with the time from which it may begin and its urgency.
-        let mut wanted = BTreeMap::<Part, (Instant, bool)>::new();
-        // The bases of this command that no segment has named yet.
-        let mut unnamed = BTreeMap::<Part, ArchiveBase>::new();
-        let mut reviewed = Instant::now();
+        let (mut tasks, mut schedule) = (JoinSet::new(), BaseSchedule::default());
+        let (began, mut reviews) = (Instant::now(), interval(REVIEW_EVERY));
+        reviews.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            if reviewed.elapsed() >= REVIEW_EVERY {
-                reviewed = Instant::now();
-                let parts = self.parts_without_base(&mut unnamed).into_iter();
-                let parts = parts.filter(|(part, _)| !running.contains(part));
-                let timed = parts.map(|(part, is_urgent)| {
-                    let is_first = self
-                        .state
-                        .lock()
-                        .coverage()
-                        .bases_of(&part)
-                        .next()
-                        .is_none();
-                    let wait = if is_first { Duration::ZERO } else { PATIENCE };
-                    let time = wanted.get(&part).map_or(reviewed + wait, |it| it.0);
-                    (part, (time, is_urgent))
-                });
-                wanted = timed.collect();
+            tokio::select! {
+                biased;
+                Some(ended) = tasks.join_next() => match ended {
+                    Ok((part, base)) => schedule.handle_end(part, base),
+                    Err(_) => return,
+                },
+                _ = reviews.tick() => self.review(began.elapsed(), &mut schedule),
             }
-            let mut due: Vec<_> = wanted
-                .iter()
-                .filter(|it| it.1.0 <= Instant::now())
-                .map(|(part, it)| (!it.1, it.0, part.clone()))
-                .collect();
-            due.sort();
-            for (is_routine, _, part) in due {
-                if running.len() < if is_routine { 1 } else { BASES_MAX } {
-                    wanted.remove(&part);
-                    running.insert(part.clone());
-                    tasks.spawn(Arc::clone(&self).take_base(part));
-                }
-            }
-            match timeout(REVIEW_EVERY, tasks.join_next()).await {
-                Ok(Some(Ok((part, base)))) => {
-                    running.remove(&part);
-                    unnamed.extend(base.map(|it| (part, it)));
-                }
-                Ok(Some(Err(_))) => return,
-                Ok(None) => tokio::time::sleep(REVIEW_EVERY / 2).await,
-                Err(_) => {}
+            while let Some(part) = schedule.poll_start(began.elapsed()) {
+                tasks.spawn(Arc::clone(&self).take_base(part));
             }
         }
     }
 
-    /// Returns the parts that need a base, and whether each has a gap.
-    fn parts_without_base(&self, unnamed: &mut BTreeMap<Part, ArchiveBase>) -> Vec<(Part, bool)> {
+    fn review(&self, now: Duration, schedule: &mut BaseSchedule) {
         let state = self.state.lock();
-        let coverage = state.coverage();
-        unnamed.retain(|part, base| coverage.bases_of(part).all(|it| it != *base));
-        let now = coverage.time_of(coverage.followed().last().unwrap_or(0));
-        let old = now.before(BASE_EVERY.min(self.store.config.keep));
-        let parts = state
-            .names
-            .iter()
-            .flat_map(|(name, kind)| kind.parts_of(name));
-        let parts =
-            parts.filter(|it| !unnamed.contains_key(it) && !state.failures.contains_key(WRITING));
-        let needs = parts.filter_map(|part| {
-            let last = coverage.bases_of(&part).next_back();
-            let is_old = last.is_some_and(|it| coverage.time_of(it.began) < old);
-            let has_gap = coverage.lacks_base(&part);
-            (has_gap || is_old).then_some((part, has_gap))
-        });
-        needs.collect()
+        // No segment could name a new base.
+        let can_write = !state.failures.contains_key(WRITING);
+        let names = state.names.iter().filter(|_| can_write);
+        let parts = names.flat_map(|(name, kind)| kind.parts_of(name));
+        schedule.handle_review(now, state.coverage(), parts, self.store.config.keep);
     }
 
     async fn take_base(self: Arc<Self>, part: Part) -> (Part, Option<ArchiveBase>) {

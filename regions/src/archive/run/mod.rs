@@ -3,7 +3,7 @@
 //! - `start`: checks the nodes, and finds the history of their cluster.
 //! - `follow`: asks the cluster for its names, and each node for its journal.
 //! - `segments`: writes what has arrived, each second.
-//! - `bases`: copies the parts that have a gap, and each part once a day.
+//! - `bases`: copies the parts that have a gap, and each part once a day; `schedule` decides when.
 //! - `upkeep`: merges segments, and deletes what is older than `keep`.
 //!
 //! All that counts is in the store, and each object is whole or absent. So the command may end at
@@ -11,6 +11,7 @@
 
 mod bases;
 mod follow;
+mod schedule;
 mod segments;
 mod start;
 mod upkeep;
