@@ -11,9 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
+use tokio::time::sleep;
 
 use super::coverage::{ArchiveBase, Coverage};
-use super::error::{ATTEMPTS_MAX, ArchiveError};
+use super::error::{ATTEMPTS_MAX, ArchiveError, LIST_PAUSE};
 use super::objects::{ArchiveStore, REQUESTS_MAX, StoredObject};
 use crate::journal::Tick;
 use crate::os::random;
@@ -97,6 +98,7 @@ impl Catalog {
             if self.read(store, listed.into_keys().collect()).await? {
                 return Ok(());
             }
+            sleep(LIST_PAUSE).await;
         }
         Err(
             "the segments of the archive keep changing while they are read; try again"

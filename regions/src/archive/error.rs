@@ -1,9 +1,12 @@
 //! [`ArchiveError`]: the reasons why an archive cannot be read or written.
 
 use std::fmt;
+use std::time::Duration;
 
 /// The most attempts of a read. The archive replaces each object up to three times (H8).
 pub(super) const ATTEMPTS_MAX: usize = 5;
+/// The wait before another list of the segments, in which a merge can delete its last inputs.
+pub(super) const LIST_PAUSE: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Debug)]
 pub(crate) enum ArchiveError {

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::catalog::{Catalog, list_bases, list_segments};
 use super::coverage::Coverage;
 use super::erasures::Erasures;
-use super::error::{ATTEMPTS_MAX, ArchiveError};
+use super::error::{ATTEMPTS_MAX, ArchiveError, LIST_PAUSE};
 use super::objects::{ArchiveStore, ItemRange, StoredObject};
 use crate::backup::client::PROGRESS_EVERY;
 use crate::backup::client::contents::epochs_after;
@@ -99,6 +99,7 @@ async fn read_history(
         if is_complete {
             break;
         }
+        sleep(LIST_PAUSE).await;
     }
     let mut bases = catalog.base_names();
     bases.extend(list_bases(store, &catalog.history).await?.into_keys());

@@ -225,9 +225,11 @@ impl ArchiverState {
                 "`quorate archive run` gets no answers, or is too slow; read its output".to_owned()
             }
         };
+        let newest = self.newest.map(|it| self.coverage().time_of(it));
         ArchiveReport {
             url: url.to_owned(),
-            newest: self.newest.map(|it| self.coverage().time_of(it)),
+            // The ticks after a whole second have no notes, and their time may not have come.
+            newest: newest.map(|it| WallTime(it.0 - it.0 % 1_000)),
             obstacle,
             keeps_failing: failure.is_some_and(|it| it.1.0.elapsed() >= FAILURE_TIME_MAX),
         }

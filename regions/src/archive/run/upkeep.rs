@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::try_join_all;
 use tokio::time::{Instant, sleep};
 
 use super::Archiver;
@@ -189,9 +190,8 @@ impl Archiver {
             .lock()
             .catalog
             .add_merged(name, &sum.coverage, &inputs);
-        for input in inputs {
-            store.delete(&input).await?;
-        }
+        // A reader that lists the segments meanwhile must begin again, so this should be brief.
+        try_join_all(inputs.iter().map(|it| store.delete(it))).await?;
         Ok(())
     }
 

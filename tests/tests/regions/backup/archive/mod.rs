@@ -6,6 +6,7 @@ mod erasure;
 mod moments;
 #[cfg(feature = "slow")]
 mod postgres;
+mod retention;
 mod watching;
 
 use std::time::SystemTime;
@@ -63,7 +64,7 @@ impl World {
             let asked = called.elapsed();
             let (Ok(status) | Err(status)) = self.run("status --json").await;
             let age = serde_json::from_str::<Value>(&status).ok()?["archive_age_ms"].as_u64()?;
-            (Duration::from_millis(age) + SECOND < asked).then_some(())
+            (Duration::from_millis(age) < asked).then_some(())
         })
         .await;
     }
