@@ -56,7 +56,7 @@ pub(crate) struct EraseArguments {
     /// The key, or the id of a child
     #[arg(allow_hyphen_values = true)]
     pub(super) key: String,
-    /// Do not ask the cluster, because it is gone
+    /// Go on if no node answers, because the cluster is gone
     #[arg(long)]
     pub(crate) without_cluster: bool,
 }

@@ -51,6 +51,9 @@ pub(crate) async fn states(
         .until
         .and_then(|it| it.time(now))
         .unwrap_or(WallTime(u64::MAX));
+    if since > until {
+        return Err("--since is later than --until; swap them".to_owned().into());
+    }
     let first = since.before(LOOK_BACK);
     let catalogs = Catalog::load_all(store, first).await?;
     let names = catalogs
@@ -76,6 +79,7 @@ pub(crate) async fn states(
         done: (0, 0),
         count: 0,
     };
+    let has_several = catalogs.len() > 1;
     for mut catalog in catalogs {
         let Some(&(kind, _)) = catalog.coverage.names.get(&name) else {
             continue;
@@ -84,6 +88,9 @@ pub(crate) async fn states(
             name: name.clone(),
             shard: kind.shard_of(key),
         };
+        if has_several {
+            (lines.printer).line(format_args!("the history {}:", catalog.history));
+        }
         let mut attempts = 1;
         lines.done = (0, 0);
         while let Err(error) = lines

@@ -43,17 +43,20 @@ pub(super) async fn outcome(
         }
         ArchiveCommand::Verify => verify::verify(&store, printer).await,
         ArchiveCommand::Extract(arguments) => extract::extract(&store, &arguments, printer).await,
-        ArchiveCommand::Erase(arguments) if arguments.without_cluster => {
-            erase::erase(&store, None, &arguments, printer).await
-        }
-        ArchiveCommand::Erase(arguments) => {
-            let holders = holders(config, printer).await.inspect_err(|_| {
+        ArchiveCommand::Erase(arguments) => match holders(config, printer).await {
+            Ok(holders) => {
+                let erased = erase::erase(&store, Some(&holders), &arguments, printer).await;
+                holders.end(BTreeSet::new()).await;
+                erased
+            }
+            Err(Exit::NoCluster) if arguments.without_cluster => {
+                erase::erase(&store, None, &arguments, printer).await
+            }
+            Err(exit) => {
                 printer.line("Nothing was erased. If the cluster is gone, add --without-cluster.");
-            })?;
-            let erased = erase::erase(&store, Some(&holders), &arguments, printer).await;
-            holders.end(BTreeSet::new()).await;
-            erased
-        }
+                return Err(exit);
+            }
+        },
     };
     Ok(outcome.map_err(String::from))
 }

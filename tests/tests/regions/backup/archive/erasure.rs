@@ -6,6 +6,8 @@ use tokio::time::sleep;
 use super::super::cart::{CARTS, add, items, only_carts, write};
 use super::{ArchiveFolder, SECOND, mark};
 
+const ERASE: &str = "archive erase carts ann";
+
 #[test]
 fn an_erased_key_is_in_no_moment_and_no_earlier_message_brings_it_back() {
     simulate(async || {
@@ -20,11 +22,11 @@ fn an_erased_key_is_in_no_moment_and_no_earlier_message_brings_it_back() {
             ann.set_closed(false).await.unwrap();
             // Some segments are merged meanwhile.
             sleep(80 * SECOND).await;
-            world
-                .refuses("archive erase carts ann", "still has data")
-                .await;
+            for erase in [ERASE, &format!("{ERASE} --without-cluster")] {
+                world.refuses(erase, "still has data").await;
+            }
             world.node().keyed(CARTS).forget("ann").await.unwrap();
-            world.prints("archive erase carts ann", "is erased").await;
+            world.prints(ERASE, "is erased").await;
             world
                 .prints("archive erase carts anne", "check its spelling")
                 .await;
@@ -46,5 +48,21 @@ fn an_erased_key_is_in_no_moment_and_no_earlier_message_brings_it_back() {
         world
             .prints("archive verify", "are whole; there are 2 erasures")
             .await;
+    });
+}
+
+#[test]
+fn a_key_can_be_erased_after_the_loss_of_its_cluster() {
+    simulate(async || {
+        let archive = ArchiveFolder::new();
+        let world = archive.world(only_carts).await;
+        world.archiving(add(&world.cart("ann"), 1)).await;
+        world.node().kill().await;
+        world.refuses(ERASE, "add --without-cluster").await;
+        assert_eq!(world.history("carts ann").await, [Some(vec![1])]);
+        world
+            .prints(&format!("{ERASE} --without-cluster"), "is erased")
+            .await;
+        world.has_no_history("carts ann").await;
     });
 }
