@@ -190,6 +190,11 @@ impl ItemCursor {
                 .last();
             let ahead = ahead.unwrap_or(block.end);
             self.items = self.object.part(block, ahead).await?.into();
+            // The history of a month keeps hundreds of cursors open at once.
+            let next = self.blocks.front();
+            if next.and_then(|it| self.object.fetched_part(it)).is_none() {
+                self.object.fetched = Default::default();
+            }
         }
     }
 }
