@@ -231,7 +231,7 @@ impl ArchivedBank {
     }
 
     /// Runs a command that needs no cluster.
-    async fn run(&self, words: &str) -> Result<String, String> {
+    pub(super) async fn run(&self, words: &str) -> Result<String, String> {
         command::run_here(self.bank.cluster.node("east", 0), words).await
     }
 

@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime};
 
 use quorate::testing::{Simulation, random_below};
 use quorate_regions::testing::Faults;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use self::archived::ArchivedBank;
 use super::account::REFUSES;
@@ -106,6 +106,41 @@ fn old_moments_expire_and_the_others_stay_whole() {
             (60 * SECOND..255 * SECOND).contains(&kept),
             "the archive keeps {kept:?}"
         );
+        Outcome::Ok(())
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_day_is_merged_into_hours_and_the_history_of_a_key_needs_few_requests() {
+    Simulation::new().run(async || {
+        let archive = ArchivedBank::open(&[1, 1, 1], |it| it).await?;
+        let (bank, mut hours) = (&archive.bank, Vec::new());
+        // The clocks skip all but the first minute of each hour.
+        let work = async {
+            for skipped in (0..=25).map(Duration::from_hours) {
+                (bank.cluster.nodes())
+                    .for_each(|it| it.set_wall_clock(SystemTime::now() + skipped));
+                sleep(60 * SECOND).await;
+                bank.open_accounts().await;
+                sleep(5 * SECOND).await;
+                let now = SystemTime::now();
+                hours.push((now + skipped, bank.confirmed_before(now)));
+            }
+            sleep(15 * SECOND).await;
+        };
+        archive
+            .followed(async || bank.cluster.any_node().await, work)
+            .await;
+        for (moment, stamps) in &hours {
+            let (_, export) = archive.extract(*moment).await?;
+            assert!(export.books.iter().map(|it| &it.stamp).eq(stamps));
+        }
+        // This is simulated time, in which each request to the store takes 20 ms.
+        let began = Instant::now();
+        let states = archive.run("archive states accounts 1").await?;
+        assert!(states.lines().count() >= hours.len(), "{states}");
+        assert!(began.elapsed() < SECOND, "{:?}", began.elapsed());
         Outcome::Ok(())
     });
 }

@@ -79,9 +79,10 @@ impl RestorePlan {
             .iter()
             .find(|it| !(arguments.prune && is_known_absent(it)))
         {
-            return Err(format!(
-                "the backup has no key {key:?}; `quorate export` lists its actors"
-            ));
+            return Err(match arguments.moment.at {
+                Some(_) => format!("that moment has no key {key:?}; see `quorate archive states`"),
+                None => format!("the backup has no key {key:?}; `quorate export` lists its actors"),
+            });
         }
         let (survey, regions) = holders.first_survey().await?;
         let served = survey

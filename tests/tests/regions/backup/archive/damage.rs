@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use tests::three_regions::until;
+
 use super::super::cart::{add, only_till};
 use super::super::world::World;
 use super::{ArchiveFolder, mark};
@@ -82,6 +84,41 @@ async fn damage_and_a_wrong_key_give_errors_and_never_a_wrong_state() {
     world
         .refuses("archive verify", "at least 32 characters")
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run scenarios"]
+async fn an_earlier_copy_takes_the_place_of_a_damaged_one() {
+    let archive = ArchiveFolder::new();
+    let world = archive.world(only_till).await;
+    let bases = || {
+        let mut objects = objects_in(archive.0.path());
+        objects.retain(|it| it.parent().unwrap().ends_with("bases"));
+        objects
+    };
+    // Each of two commands that start together takes a base.
+    let work = async {
+        until("two bases", async || (bases().len() == 2).then_some(())).await;
+        add(&world.till(), 1).await;
+    };
+    tokio::select! {
+        biased;
+        ended = world.run("archive run") => panic!("the command has ended: {ended:?}"),
+        () = world.archiving(work) => {}
+    }
+
+    let mut fall_backs = 0;
+    for path in bases() {
+        let bytes = fs::read(&path).unwrap();
+        fs::write(&path, "damaged").unwrap();
+        drop(fs::remove_file(world.folder.path("a.jsonl")));
+        let output = world.run("archive extract --at latest a.jsonl").await;
+        fall_backs += usize::from(output.unwrap().contains("so an earlier copy"));
+        let states = world.folder.run("export a.jsonl").await.unwrap();
+        assert!(states.contains("[1]"), "{states}");
+        fs::write(&path, bytes).unwrap();
+    }
+    assert_eq!(fall_backs, 1);
 }
 
 /// Returns the export of a moment, or else the warning that an earlier one was taken.

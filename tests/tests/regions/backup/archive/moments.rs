@@ -97,6 +97,28 @@ fn a_new_cluster_gets_the_latest_states_tables_reminders_keys_and_messages_of_ea
 }
 
 #[test]
+fn a_later_cluster_whose_key_is_missing_is_not_passed_over_in_silence() {
+    simulate(async || {
+        let archive = ArchiveFolder::new();
+        let world = archive.world(only_till).await;
+        world.archiving(add(&world.till(), 1)).await;
+        let (file, new_key) = (archive.0.path().join("key"), "n".repeat(32));
+        let old_key = std::fs::read_to_string(&file).unwrap();
+        std::fs::write(&file, format!("{new_key}\n{old_key}")).unwrap();
+        let world = world.successor(|it| archive.add_to(it), only_till).await;
+        world.archiving(add(&world.till(), 2)).await;
+
+        std::fs::write(&file, old_key).unwrap();
+        let extract = "archive extract --at latest a.jsonl";
+        let why = world.run(extract).await.unwrap_err();
+        assert!(why.contains("no key in archive.key_file fits"), "{why}");
+        let (_, history) = why.trim_end_matches(['.', '\n']).rsplit_once(' ').unwrap();
+        let chosen = format!("{extract} --history {history}");
+        world.prints(&chosen, "is a backup of that moment").await;
+    });
+}
+
+#[test]
 fn a_command_that_outlives_its_cluster_keeps_the_empty_one_out_of_the_history() {
     simulate(async || {
         let archive = ArchiveFolder::new();
@@ -180,7 +202,9 @@ fn one_key_goes_back_to_a_moment_and_the_undo_file_takes_that_back() {
 
         let restore =
             |at: &str| format!("restore --at {at} --name carts --key ann --replace --undo a.jsonl");
-        world.refuses(&restore(&empty), "has no key \"ann\"").await;
+        world
+            .refuses(&restore(&empty), "that moment has no key \"ann\"")
+            .await;
         world
             .refuses(&restore(good.trim_end_matches('Z')), "has no zone")
             .await;
