@@ -33,25 +33,32 @@ pub(in crate::saves) async fn cost(dir: &Path, weed: &str) -> Outcome {
         RunningCluster::start(dir, Layout::THREE_VOTERS).await?,
         RunningCluster::start(dir, with_archive).await?,
     ];
-    let (_archive, mut micros) = (clusters[1].start_archive()?, [0.0; 2]);
-    clusters[1].until_archived(PATIENCE).await?;
-    for round in 0..=ROUNDS {
+    let _archive = clusters[1].start_archive()?;
+    let turn = |round: u64, cluster: &RunningCluster| {
+        let save = cluster.saver();
+        call_all(KEYS, CALLERS, move |key| {
+            save(key, value(round * KEYS + key))
+        })
+    };
+    // Both clusters are charged for the same time, also for their work during the other's turns.
+    let usage = async || {
+        clusters[1].until_archived(PATIENCE).await?;
+        let [first, second] = clusters.each_ref().map(RunningCluster::servers);
+        let (first, second) = tokio::join!(first.usage_at_rest(), second.usage_at_rest());
+        Outcome::Ok([first[0], second[0]])
+    };
+    // The first round starts the actors.
+    for cluster in &clusters {
+        turn(0, cluster).await?;
+    }
+    let before = usage().await?;
+    for round in 1..=ROUNDS {
         for index in [0, 1].map(|it| (it + round as usize) % 2) {
-            let (servers, save) = (clusters[index].servers(), clusters[index].saver());
-            let before = servers.usage_at_rest().await[0];
-            call_all(KEYS, CALLERS, move |key| {
-                save(key, value(round * KEYS + key))
-            })
-            .await?;
-            // The command fetches the last saves when their second has ended.
-            sleep(Duration::from_millis(1_200)).await;
-            // The first round starts the actors.
-            if round > 0 {
-                micros[index] += servers.usage_at_rest().await[0] - before;
-            }
+            turn(round, &clusters[index]).await?;
         }
     }
-    clusters[1].until_archived(PATIENCE).await?;
+    let after = usage().await?;
+    let micros = [0, 1].map(|it| after[it] - before[it]);
     for (name, own) in ["without an archive", "with an archive"]
         .into_iter()
         .zip(micros)
@@ -105,6 +112,11 @@ pub(in crate::saves) async fn scale(dir: &Path, weed: &str, count: u64) -> Outco
         &column,
         megabytes(peak_memory(&archive).ok_or("it has ended")?),
     );
+
+    let verified = cluster.run("archive verify").await?;
+    if !verified.contains("with a gap") {
+        return Err(format!("the crash has opened no gap: {verified}").into());
+    }
 
     let (began, mut extract) = (
         Instant::now(),
