@@ -11,7 +11,7 @@ use tests::three_regions::until;
 static FILES: Name<File> = Name::new("files");
 static LINES: quorate::Table<u8, String> = quorate::Table::new("lines");
 /// Set in the process that has the small volume.
-const INSIDE: &str = "TEST_SMALL_VOLUME";
+pub(crate) const INSIDE: &str = "TEST_SMALL_VOLUME";
 const FILE_BYTES: usize = 100_000;
 /// Runs its arguments with a small volume at `TMPDIR`.
 const ON_SMALL_VOLUME: [&str; 7] = [
@@ -49,7 +49,7 @@ impl File {
     }
 }
 
-async fn run_on_small_volume(test: impl Fn()) {
+pub(crate) async fn run_on_small_volume(test: impl Fn()) {
     let dir = tempfile::tempdir().expect("a directory");
     let variables = [("TMPDIR", dir.path().to_str().expect("text")), (INSIDE, "")];
     let mut probe = Command::new(ON_SMALL_VOLUME[0]);

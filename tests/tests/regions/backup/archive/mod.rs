@@ -3,6 +3,7 @@
 
 mod damage;
 mod erasure;
+mod full;
 mod moments;
 #[cfg(feature = "slow")]
 mod postgres;
