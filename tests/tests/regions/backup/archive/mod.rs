@@ -10,6 +10,7 @@ mod postgres;
 mod retention;
 mod watching;
 
+use std::path::Path;
 use std::time::SystemTime;
 
 use quorate_regions::config::ConfigBuilder;
@@ -34,7 +35,13 @@ impl ArchiveFolder {
     }
 
     fn add_to(&self, config: ConfigBuilder) -> ConfigBuilder {
-        let config = config.set("archive.url", self.0.path());
+        // A simulation keeps the objects in memory, and each of its runs must send the same URL.
+        let url = if quorate::host::is_simulated() {
+            Path::new(".")
+        } else {
+            self.0.path()
+        };
+        let config = config.set("archive.url", url);
         config.set("archive.key_file", self.0.path().join("key"))
     }
 

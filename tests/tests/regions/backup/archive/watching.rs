@@ -31,15 +31,13 @@ fn the_status_says_when_no_command_follows_the_cluster() {
 #[test]
 fn the_archive_of_another_region_does_not_stand_in_for_that_of_a_node() {
     simulate(async || {
-        let (archive, other) = (ArchiveFolder::new(), ArchiveFolder::new());
+        let archive = ArchiveFolder::new();
         let world = archive.world(only_till).await;
         // The node keeps the URL with which it has started.
-        let url = other.0.path().to_str().unwrap();
-        world.set_in_files("archive.url", Some(&url.into()));
+        world.set_in_files("archive.url", Some(&"..".into()));
         let unheard = async {
             sleep(60 * SECOND).await;
-            let own = format!("for the archive {},", archive.0.path().display());
-            world.refuses("status", &own).await;
+            world.refuses("status", "for the archive ., so").await;
         };
         world.archiving(unheard).await;
     });
