@@ -40,7 +40,7 @@ impl Archiver {
 
     fn review(&self, now: Duration, schedule: &mut BaseSchedule) {
         let state = self.state.lock();
-        // No segment could name a new base.
+        // A base counts only once a segment names it, so no base begins while writes fail.
         let can_write = !state.failures.contains_key(WRITING);
         let names = state.names.iter().filter(|_| can_write);
         let parts = names.flat_map(|(name, kind)| kind.parts_of(name));

@@ -190,7 +190,7 @@ impl Archiver {
             .lock()
             .catalog
             .add_merged(name, &sum.coverage, &inputs);
-        // A reader that lists the segments meanwhile must begin again, so this should be brief.
+        // Deletes all inputs at once, because a reader that misses an input must begin again.
         try_join_all(inputs.iter().map(|it| store.delete(it))).await?;
         Ok(())
     }
