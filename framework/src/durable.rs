@@ -72,8 +72,8 @@
 
 pub use crate::actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub use crate::actor::durable::{
-    AnswerMethod, Effect, EffectAttempt, EffectError, EffectRun, ReadError, Saving, Stateful,
-    Table, TableCursor,
+    AnswerMethod, DurableCall, DurableMessage, Effect, EffectAttempt, EffectError, EffectRun,
+    MethodTaking, ReadError, Saving, Stateful, Table, TableCursor,
 };
 pub use crate::lease::{Lease, Validity};
 pub use crate::storage::{

@@ -56,6 +56,8 @@ pub enum ActorMutation {
     IgnoresMark,
     /// A receiver runs a message whose predecessor is missing (D4).
     IgnoresOrder,
+    /// The method of a durable call may write a checkpoint, which has the mark and no reply (D11).
+    CallMakesCheckpoint,
     /// A message whose attempt has failed counts as delivered (D5).
     DropsFailed,
     /// A release is sent before the removal of its messages is confirmed (D6).

@@ -98,6 +98,10 @@ pub use crate::storage::StateIndexes;
 pub use crate::actor::durable::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
+// Steps of workflows, whose types their actor does not know.
+pub use crate::actor::durable::EncodedMessage;
+pub use crate::storage::{AnyAnswer, AnyValue};
+
 // Durable messages and reminders whose actor does not run.
 pub use self::work::{deliver_unsent, pause_ended, retry_unsent};
 pub use crate::storage::{

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::entries::{PAGE_ROWS_MAX, Space, SpaceKind, Spaces, Tail};
-use super::record::{Extras, KeyReceipts, PackedInput, ReplyFacts, put_bytes};
+use super::record::{Extras, KeyReceipts, ReplyFacts};
 use super::tables::StoredTable;
 use super::{
     Contents, ROW_KEY_BYTES_MAX, RowKey, RowRange, RowSpace, SaveError, SavedEntries, SpaceId,
@@ -144,12 +144,16 @@ impl EntryReader {
         }
     }
 
-    /// Returns the value of an entry in the outbox with the new name of its receiver, if any.
-    pub fn readdressed(value: &[u8], names: &BTreeMap<String, String>) -> Option<Bytes> {
-        let (mut input, mut changed) = (PackedInput(value), Vec::new());
-        put_bytes(&mut changed, names.get(&input.text()?)?.as_bytes());
-        changed.extend(input.0);
-        Some(changed.into())
+    /// Returns the value of an entry in the outbox with the new names of its actors. `None` if it
+    /// stays as it is.
+    pub fn readdressed(
+        (key, value): (&Bytes, &Bytes),
+        names: &BTreeMap<String, String>,
+    ) -> Option<Bytes> {
+        let entry = (!names.is_empty()).then(|| (key.clone(), value.clone()))?;
+        let (mut unsent, _) = UnsentMessage::decode_all(0, &[entry])?.pop()?;
+        unsent.readdress(names);
+        Some(unsent.entry().1)
     }
 
     fn kind(&self, space: usize) -> Option<SpaceKind> {

@@ -12,6 +12,7 @@
 //! outbox/        messages that must arrive, and their courier
 //! stores/        the trait of a store, and the stores that need no cluster
 //! stored         a value with its schema
+//! any_value      the same as a field of another value
 //! types/         its conversion for the types of this program
 //! format         the byte order of stored archives
 //! clock, pauses  the time of a store; the pauses between attempts
@@ -23,6 +24,7 @@
 //! error          the reasons why a save fails
 //! ```
 
+mod any_value;
 mod archive;
 mod backup;
 mod clock;
@@ -42,6 +44,7 @@ mod tables;
 mod types;
 mod unattended;
 
+pub use self::any_value::{AnyAnswer, AnyValue};
 pub use self::archive::{SpaceEntries, SplitRecord};
 pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
 pub use self::clock::{ClockFuture, WallClock};
@@ -65,8 +68,8 @@ pub(crate) use self::pauses::backoff;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::{Receipts, ReceivedAttempt};
 pub(crate) use self::record::{
-    AttemptAnswer, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedCall, Reminder,
-    Risk, SavedMessage, digest,
+    Attachment, AttemptAnswer, Callback, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX,
+    ReceivedCall, Reminder, Risk, SavedMessage, digest,
 };
 pub use self::record::{ReminderFacts, ReplyFacts};
 pub use self::restore_hold::RestoreHold;

@@ -167,9 +167,15 @@ impl OpenRecord {
         let clock = needs_time.then(|| self.store.clock());
         let entries = (self.entries()).map(|it| (Arc::clone(it), self.store.bytes_max()));
         let needs_load = self.needs_load;
+        let is_call =
+            |it: &Change| matches!(it, Change::Entry(EntryChange::Send(it)) if it.is_call());
+        let calls = changes.iter().any(is_call).then(|| self.allow_calls());
         async move {
             if needs_load {
                 return Err(SaveError::InDoubt);
+            }
+            if let Some(calls) = calls {
+                calls.await?;
             }
             let (mut now, mut adds_value) = (ClockReading::default(), false);
             if let Some(clock) = clock {
@@ -300,6 +306,12 @@ impl OpenRecord {
     /// Returns the entries, if the record has an outbox.
     pub(crate) fn sending(&self) -> Option<&Arc<ActorEntries>> {
         self.saved.extras.spaces.outbox().and(self.entries())
+    }
+
+    /// See [`RowStore::allow_calls`](super::RowStore::allow_calls).
+    pub(crate) fn allow_calls(&self) -> Storing<()> {
+        let ready = || Box::pin(std::future::ready(Ok(()))) as _;
+        self.store.rows().map_or_else(ready, |it| it.allow_calls())
     }
 
     pub(super) fn may_get_rows(&self) -> bool {

@@ -9,6 +9,7 @@ use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
 use crate::actor::durable::once::{self, Attempt, OnceDelivery};
+use crate::actor::durable::reminders::method_of;
 use crate::actor::request::converted::{CalledMethod, Converter};
 use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitForRoom};
 use crate::actor::request::reply::RemotePort;
@@ -151,7 +152,13 @@ impl<A: Actor> ActorCell<A> {
         let mut attempt = attempt.inspect_err(|_| port.defuse())?;
         let (message, system) = (attempt.take_message(), self.system());
         let is_release = attempt.is_release;
-        let call = OnceDelivery::durable(attempt, port);
+        let is_allowed = message.attachment.is_none() || port.is_trusted();
+        let reply = method_of::<A>(&message.method).map(|it| it.reply);
+        let call = OnceDelivery::durable(attempt, (&message, reply), port);
+        if !is_allowed {
+            call.refuse("only a node may send a message with a return address".to_owned());
+            return Ok(());
+        }
         match system.read_saved(|| message.read::<A>(system)) {
             Ok(mut envelope) => {
                 // The port has no deadline, because a message that has waited is still wanted.

@@ -9,6 +9,7 @@
 //! tables/     typed and ordered entries
 //! events/     a table as a history that others subscribe to
 //! sends       messages that must arrive
+//! callbacks   the methods that take the replies of such messages, and the answers of effects
 //! effects/    work outside of the program that must happen, and its answer
 //! once/       calls that may be repeated, and the attempts of durable messages
 //! pipeline/   methods whose replies and casts wait for their saves
@@ -18,6 +19,7 @@
 //! The saved data itself, with its bytes and its stores, is in [`storage`](crate::storage).
 
 pub(crate) mod autosave;
+mod callbacks;
 mod effects;
 mod events;
 mod field;
@@ -31,6 +33,7 @@ mod tables;
 mod types;
 mod view;
 
+pub use self::callbacks::MethodTaking;
 pub(crate) use self::effects::EffectRunners;
 pub use self::effects::MovingEffects;
 pub use self::effects::{
@@ -44,6 +47,7 @@ pub(crate) use self::parts::Durable;
 pub(crate) use self::reminders::{Alarm, ErasedReader};
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
+pub use self::sends::{DurableCall, DurableMessage, EncodedMessage};
 pub use self::tables::{ReadError, Table, TableCursor};
 pub use self::view::StateView;
 use crate::actor::Actor;

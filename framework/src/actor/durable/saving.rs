@@ -225,6 +225,9 @@ impl Write {
         }
         let fits = state.as_ref().map_or(Ok(()), |it| durable.check_size(it));
         if let Some(autosave) = durable.autosave() {
+            if state.is_some() {
+                autosave.allow_write("makes a checkpoint with `cx.save`")?;
+            }
             autosave.stage(fits.and(changes))?;
         }
         if let Some(state) = state {

@@ -431,6 +431,11 @@ impl RemotePort {
         self.0.as_ref()?.0.guarded()
     }
 
+    /// Returns whether the caller counts as a node.
+    pub(crate) fn is_trusted(&self) -> bool {
+        self.guarded().is_none_or(|it| it.guard.is_trusted())
+    }
+
     pub(crate) fn is_call(&self) -> bool {
         self.0.is_some()
     }

@@ -111,6 +111,13 @@ impl TurnRecord {
         Some(error.logged.as_ref().unwrap_or(&error.quoted).clone())
     }
 
+    /// Lets a turn that was undone for a refused change count as handled. Returns the reason.
+    pub(crate) fn take_refusal(&mut self) -> Option<SaveError> {
+        self.facts.fault.take_if(|it| *it == SaveFault::Dropped)?;
+        (self.facts.result, self.facts.save) = (MethodResult::Value, None);
+        Some(self.why_not_saved())
+    }
+
     pub(crate) fn note_pipe(&mut self) {
         self.facts.result = MethodResult::Open;
     }

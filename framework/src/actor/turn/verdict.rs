@@ -5,6 +5,7 @@ use crate::mutations::ActorMutation;
 
 /// All that is known about one turn.
 #[derive(Clone, Copy, Default)]
+#[allow(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct TurnFacts {
     pub(crate) delivery: DeliveryKind,
     pub(crate) form: FieldForm,
@@ -16,8 +17,10 @@ pub(crate) struct TurnFacts {
     pub(crate) fault: Option<SaveFault>,
     /// Whether the store was unavailable for the read of a table.
     pub(crate) has_failed_read: bool,
-    /// Whether the error of a `once` call asks for a retry, and its method has sent nothing.
+    /// Whether the method's error asks for a retry. That of a `once` call must have sent nothing.
     pub(crate) may_be_retried: bool,
+    /// Whether a durable message has a return address, so that an `Err` is its reply (D11).
+    pub(crate) is_durable_call: bool,
 }
 
 /// The way in which a message has come.
@@ -171,6 +174,9 @@ impl TurnFacts {
             DeliveryKind::Once | DeliveryKind::Durable if self.has_save() => false,
             DeliveryKind::Once if ActorMutation::KeepsFailedRead.is_planted() => is_unfinished,
             DeliveryKind::Once => is_unfinished || (self.has_error() && self.is_passing()),
+            DeliveryKind::Durable if self.is_durable_call => {
+                is_unfinished || (self.has_error() && self.is_passing())
+            }
             DeliveryKind::Durable => is_unfinished || self.has_error(),
             DeliveryKind::Reminder { .. } if self.form == FieldForm::Autosaved => {
                 is_unfinished || self.has_error()
@@ -239,6 +245,7 @@ impl TurnFacts {
         let is_open = self.result == MethodResult::Open && self.save.is_none();
         match self.delivery {
             DeliveryKind::Call | DeliveryKind::Subscription => None,
+            DeliveryKind::Durable if self.is_durable_call => None,
             DeliveryKind::Once => is_open.then_some(TurnWarning::OpenWork),
             DeliveryKind::Durable | DeliveryKind::Reminder { .. } if is_open => {
                 Some(TurnWarning::OpenWork)
@@ -247,7 +254,7 @@ impl TurnFacts {
         }
     }
 
-    fn has_error(self) -> bool {
+    pub(crate) fn has_error(self) -> bool {
         matches!(self.result, MethodResult::Error | MethodResult::PortError)
     }
 

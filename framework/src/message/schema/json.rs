@@ -21,6 +21,7 @@ impl Layout {
             input,
             budget: Budget::of_output(archive),
             text: String::new(),
+            is_in_any_value: false,
         };
         json.value(self, input.root(self.size)?)?;
         Ok(json.text)
@@ -31,6 +32,8 @@ struct Json<'a> {
     input: Input<'a>,
     budget: Budget,
     text: String,
+    /// Each `AnyValue` may add the levels of one schema, so a second one is not entered.
+    is_in_any_value: bool,
 }
 
 impl Json<'_> {
@@ -144,12 +147,26 @@ impl Json<'_> {
     fn fields(&mut self, fields: &[LaidField], at: usize) -> Result<(), Mismatch> {
         match fields {
             [only] if only.name == "0" => self.value(&only.layout, at + only.offset),
+            [schema, archive] if schema.name == "any_schema" && !self.is_in_any_value => {
+                self.any_value(at + schema.offset, at + archive.offset)
+            }
             [first, ..] if first.name == "0" => self.tuple(fields, at),
             _ => self.list(['{', '}'], fields, |json, field| {
                 json.key(&field.name)?;
                 json.value(&field.layout, at + field.offset)
             }),
         }
+    }
+
+    /// Writes the value in an `AnyValue`, whose fields are at these positions.
+    fn any_value(&mut self, schema: usize, archive: usize) -> Result<(), Mismatch> {
+        let outer = self.input;
+        self.budget.spend(outer.text(schema)?.len())?;
+        let layout = Layout::parse(outer.text(schema)?)?;
+        (self.input, self.is_in_any_value) = (Input(outer.byte_list(archive)?), true);
+        self.value(&layout, self.input.root(layout.size)?)?;
+        (self.input, self.is_in_any_value) = (outer, false);
+        Ok(())
     }
 
     fn tuple(&mut self, fields: &[LaidField], at: usize) -> Result<(), Mismatch> {

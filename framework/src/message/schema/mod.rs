@@ -13,6 +13,7 @@
 //! input      reads an archive that nobody has validated
 //! convert    carries out a plan on an archive
 //! integer    converts a number to a wider type, and back if it fits
+//! join       makes the arguments of a method from the archives of single values
 //! json       an archive as JSON; `display` has the texts of times, ids and bytes
 //! signature  the arguments and the reply of a method, and their conversion for a caller
 //! file       the schema file, which lists the earlier types of a program
@@ -24,6 +25,7 @@ mod display;
 mod file;
 mod input;
 mod integer;
+mod join;
 mod json;
 mod layout;
 mod own;

@@ -37,9 +37,7 @@ impl DurableAttempt {
 
     pub(crate) fn take_message(&mut self) -> SavedMessage {
         let (shape, bytes) = (self.shape, std::mem::take(&mut self.arguments));
-        SavedMessage {
-            method: std::mem::take(&mut self.method),
-            arguments: StoredState { shape, bytes },
-        }
+        let method = std::mem::take(&mut self.method);
+        SavedMessage::from_saved(&method, StoredState { shape, bytes })
     }
 }

@@ -201,7 +201,7 @@ impl Courier {
             previous: std::mem::replace(&mut previous, unsent.mark.number),
             valid_until: now + ATTEMPT_LASTS,
             is_release: batch.is_release,
-            method: unsent.message.method.clone(),
+            method: unsent.message.saved_method().into_owned(),
             shape: unsent.message.arguments.shape,
             arguments: unsent.message.arguments.bytes.clone(),
         };

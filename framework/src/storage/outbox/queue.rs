@@ -439,13 +439,7 @@ mod tests {
             let unsent = UnsentMessage {
                 mark: Mark { life: 1, number },
                 to: RefName::new("accounts", "bob"),
-                message: SavedMessage {
-                    method: "add".to_owned(),
-                    arguments: StoredState {
-                        shape: 0,
-                        bytes: Vec::new(),
-                    },
-                },
+                message: SavedMessage::new("add", StoredState::of(&())),
                 effect: None,
             };
             outbox.load(unsent, false, now, |_, _| now);

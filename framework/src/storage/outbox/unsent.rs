@@ -16,6 +16,7 @@
 //! An earlier release ignores the answer in an entry, and runs the effect again. So an effect that
 //! a restore has dropped also loses its input, and gets a method that no kind can have.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
@@ -86,6 +87,16 @@ impl Mark {
 }
 
 impl UnsentMessage {
+    /// Creates a message without a number.
+    pub(crate) fn new(to: RefName, message: SavedMessage) -> Self {
+        Self {
+            mark: Mark::default(),
+            to,
+            message,
+            effect: None,
+        }
+    }
+
     /// Creates an effect without numbers. The ordered effects of a kind share one lane, and others
     /// share theirs only with those of the same key.
     pub(crate) fn of_effect(message: SavedMessage, effect: SavedEffect, is_ordered: bool) -> Self {
@@ -123,10 +134,26 @@ impl UnsentMessage {
         Some(&*self.effect.as_ref()?.then).filter(|it| !it.is_empty())
     }
 
+    /// Returns whether this is a message with a return address (D11).
+    pub(crate) fn is_call(&self) -> bool {
+        self.effect.is_none() && self.message.callback().is_some()
+    }
+
+    /// Gives the receiver and the sender their new names, as for a restore.
+    pub(crate) fn readdress(&mut self, names: &BTreeMap<String, String>) {
+        let callback = self.message.attachment.as_mut();
+        let sender = callback.and_then(|it| it.callback.as_mut()?.actor.as_mut());
+        for actor in sender.into_iter().chain([&mut self.to]) {
+            if let Some(name) = names.get(actor.parts().0) {
+                *actor = RefName::new(name, actor.parts().1);
+            }
+        }
+    }
+
     pub(crate) fn size(&self) -> usize {
-        let ((name, key), message) = (self.to.parts(), &self.message);
+        let (name, key) = self.to.parts();
         let effect = (self.effect.as_ref()).map_or(0, |it| it.key.len() + it.then.len());
-        name.len() + key.len() + message.method.len() + message.arguments.bytes.len() + effect
+        name.len() + key.len() + self.message.size() + effect
     }
 
     /// Says why this message stays in its outbox.
@@ -151,7 +178,7 @@ impl UnsentMessage {
 
     pub(super) fn entry_with(&self, answer: Option<&StoredState>) -> (Bytes, Bytes) {
         let ((name, key), mut value) = (self.to.parts(), Vec::new());
-        for text in [name, key, &self.message.method] {
+        for text in [name, key, &self.message.saved_method()] {
             put_bytes(&mut value, text.as_bytes());
         }
         put_state(&mut value, &self.message.arguments);
@@ -173,10 +200,7 @@ impl UnsentMessage {
             if let Ok(number) = key[..].try_into().map(u64::from_be_bytes) {
                 let mut input = PackedInput(value);
                 let to = RefName::new(&input.text()?, &input.text()?);
-                let message = SavedMessage {
-                    method: input.text()?,
-                    arguments: owned(input.state()?),
-                };
+                let message = SavedMessage::from_saved(&input.text()?, owned(input.state()?));
                 let mut unsent = Self {
                     mark: Mark { life, number },
                     to,

@@ -13,7 +13,7 @@ use super::packed::{Contents, Extras, Reminder, SavedMessage};
 use crate::mutations::ActorMutation;
 use crate::runtime::log_limiter::log_limited;
 use crate::storage::clock::ClockReading;
-use crate::storage::{StoredState, UnsentMessage};
+use crate::storage::{AnyAnswer, StoredState, UnsentMessage};
 
 /// The beginning of the name of each reminder that is an answer.
 pub(super) const ANSWER_NAME: &str = "quorate.answer.";
@@ -95,11 +95,19 @@ impl Contents {
             return true;
         };
         let answers = || self.extras.reminders.iter().filter(|it| it.is_answer());
-        let bytes: usize = answers().map(|it| it.message.arguments.bytes.len()).sum();
+        let bytes: usize = answers().map(|it| it.message.size()).sum();
         if answers().count() >= ANSWERS_MAX || bytes >= ANSWER_BYTES_MAX {
             return false;
         }
-        if self.bytes_with_reserve() + answer.bytes.len() > bytes_max {
+        let message = match effect.message.attachment.as_deref() {
+            None => SavedMessage::new(method, answer.clone()),
+            Some(it) if it.is_undecoded => {
+                let answer = StoredState::of(&AnyAnswer::of_effect(answer));
+                SavedMessage::answer(method, it.value.as_ref(), answer)
+            }
+            Some(it) => SavedMessage::answer(method, it.value.as_ref(), answer.clone()),
+        };
+        if self.bytes_with_reserve() + message.size() > bytes_max {
             log_limited!(target: "quorate::exit", WARN, "the answer of an effect waits, because it does not fit beside the state of its actor; let the actor save less", method);
             return false;
         }
@@ -111,10 +119,6 @@ impl Contents {
             ""
         };
         let name = format!("{ANSWER_NAME}{kind}.{number}.{life:x}{order}");
-        let message = SavedMessage {
-            method: method.to_owned(),
-            arguments: answer.clone(),
-        };
         Change::Remind(name, message, DueTime::At(now.passed)).apply(self, now, serving);
         true
     }

@@ -5,6 +5,7 @@
 //! encoding     the numbers and bytes in the packed form
 //! change       the parts of a write, and their effect
 //! period       the times of a reminder that comes again and again
+//! attachment   the return address of a message, and the values that go with an answer
 //! risk         whether the attempt of a reminder may take its process down
 //! answers      the answers of effects, and the numbers that a record keeps for its effects
 //! facts        the reminders of a record, for operators
@@ -15,6 +16,7 @@
 //! ```
 
 mod answers;
+mod attachment;
 mod change;
 mod encoding;
 mod facts;
@@ -26,6 +28,7 @@ pub(crate) mod risk;
 mod saved_trace;
 mod state_end;
 
+pub(crate) use self::attachment::{Attachment, Callback};
 pub(crate) use self::change::{Change, DueTime};
 pub(crate) use self::encoding::{PackedInput, owned, put_bytes, put_state};
 pub use self::facts::ReminderFacts;

@@ -22,7 +22,8 @@
 //! A change that this release must not ignore needs another version: the actor then does not start.
 //! Version 2 is written only with spaces.
 //!
-//! The method of a reminder also has its [period](super::period).
+//! The method of a reminder also has its [period](super::period) or its
+//! [attachment](super::attachment).
 //!
 //! An entry of tag 3 belongs to the reminder with its number and time. An earlier release keeps the
 //! entry when it changes that reminder, so an entry that fits no reminder is dropped.
@@ -30,6 +31,7 @@
 use std::time::SystemTime;
 
 use super::answers::EffectNotes;
+use super::attachment::Attachment;
 use super::encoding::{BorrowedState, PackedInput, owned, put_bytes, put_state};
 use super::key_receipts::{KeyReceipt, KeyReceipts};
 use super::period::Period;
@@ -105,6 +107,7 @@ pub(super) struct Unfinished {
 pub(crate) struct SavedMessage {
     pub(crate) method: String,
     pub(crate) arguments: StoredState,
+    pub(crate) attachment: Option<Box<Attachment>>,
 }
 
 impl Contents {
@@ -262,9 +265,12 @@ impl Reminder {
         out.extend(self.failures.to_le_bytes());
         out.push(self.is_stuck.into());
         put_bytes(&mut out, self.name.as_bytes());
-        let method = &self.message.method;
-        let with_period = self.period.map(|period| period.join(method));
-        put_bytes(&mut out, with_period.as_ref().unwrap_or(method).as_bytes());
+        let method = self.message.saved_method();
+        let with_period = self.period.map(|period| period.join(&method));
+        put_bytes(
+            &mut out,
+            with_period.as_deref().unwrap_or(&method).as_bytes(),
+        );
         put_state(&mut out, &self.message.arguments);
         out
     }
@@ -277,10 +283,7 @@ impl Reminder {
             failures: u32::from_le_bytes(input.array()?),
             is_stuck: input.array()? != [0],
             name: input.text()?,
-            message: SavedMessage {
-                method: input.text()?,
-                arguments: owned(input.state()?),
-            },
+            message: SavedMessage::from_saved(&input.text()?, owned(input.state()?)),
             period: None,
             unfinished: None,
             risk: Risk::Ordinary,

@@ -19,6 +19,12 @@ pub trait RowStore: Send + Sync + 'static {
         true
     }
 
+    /// Succeeds once the actor may save and handle durable calls, because all its later holders
+    /// know them (D12). This may wait for a moment.
+    fn allow_calls(&self) -> Storing<()> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// Prepares a space before its first read or write (T7). This may be repeated.
     fn create(&self, space: RowSpace) -> Storing<()>;
 

@@ -166,9 +166,6 @@ impl Sweep {
             self.from.clone(),
             self.owed,
         );
-        SavedMessage {
-            method: METHOD.to_owned(),
-            arguments: StoredState::of(&arguments),
-        }
+        SavedMessage::new(METHOD, StoredState::of(&arguments))
     }
 }

@@ -180,8 +180,10 @@ impl ChunkJob {
                 }
                 (BackupItem::Entry(mut entry), Some(entries)) => {
                     if entries.is_outbox(entry.space)
-                        && let Some(value) =
-                            EntryReader::readdressed(&entry.value, &transfer.receivers)
+                        && let Some(value) = EntryReader::readdressed(
+                            (&entry.key, &entry.value),
+                            &transfer.receivers,
+                        )
                     {
                         entry.value = value;
                     }

@@ -1,19 +1,24 @@
 //! Actors with an `#[autosaved]` field: each turn is a transaction.
 //!
 //! ```text
-//! staged   the changes that wait for the end of the turn                            (pure)
-//! settle   compares the field after a method, or undoes the turn
-//! turns    runs methods, hooks and the start as such turns
+//! staged       the changes that wait for the end of the turn                            (pure)
+//! call_reply   the reply that the turn of a durable call must save
+//! settle       compares the field after a method, or undoes the turn
+//! turns        runs methods, hooks and the start as such turns
 //! ```
 //! A turn runs in the actor's [gate](super::pipeline), which holds its replies and casts. After the
 //! user's code, the turn is *settled* without a wait. All that is staged then goes into one write.
 //!
 //! The rules G11 to G16 are in `docs/internals/pipelined-saves.md`.
 
+mod call_reply;
 mod settle;
 mod staged;
 mod turns;
 
+use std::sync::Arc;
+
+pub(crate) use self::call_reply::CallReply;
 pub(crate) use self::settle::{AnyField, settle};
 pub(crate) use self::staged::Staged;
 pub(crate) use self::turns::{Hook, hook, method, stopped};
@@ -22,6 +27,7 @@ use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::start::spec::{ChildSpec, StartFuture};
 use crate::message::Storable;
+use crate::mutations::ActorMutation;
 use crate::storage::{Change, SaveError};
 
 /// An actor whose struct has an `#[autosaved]` field.
@@ -45,6 +51,8 @@ pub(crate) struct Autosave {
     pub(crate) is_stale: bool,
     /// Whether the `#[init]` has changed the field, and no write has had the field since.
     pub(super) has_unsaved_start: bool,
+    /// Set while the method of a durable call runs.
+    pub(super) call: Option<Arc<CallReply>>,
 }
 
 impl<A: Autosaved> Saving<'_, A> {
@@ -72,6 +80,16 @@ impl<A: Autosaved> ChildSpec<A> {
 }
 
 impl Autosave {
+    /// Refuses a write in the middle of a turn that handles a durable call.
+    pub(super) fn allow_write(&mut self, deed: &str) -> Result<(), SaveError> {
+        match &self.call {
+            Some(call) if !ActorMutation::CallMakesCheckpoint.is_planted() => {
+                Err(self.staged.refuse(call.refuse(deed)))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Stages the changes of a `Saving`, or notes why it has none.
     pub(super) fn stage(
         &mut self,

@@ -77,7 +77,10 @@ impl AnyContext<'_> {
             return Ok(None);
         }
         let forgets = autosave.staged.forgets;
-        let (refusal, mut refused) = (autosave.staged.refusal.clone(), None);
+        // An `Err` that a refusal has caused must not pass for the reply of a durable call.
+        let unanswered = autosave.call.as_ref().and_then(|it| it.get().err());
+        let has_error = has_error && unanswered.is_none();
+        let (refusal, mut refused) = (unanswered.or(autosave.staged.refusal.clone()), None);
         let error = match (failure, refusal) {
             (Some(reason), _) => CallError::Exited(reason.clone()),
             _ if has_error => {

@@ -184,10 +184,8 @@ impl Runner {
             let (end, answer) = self.judge(result, sole);
             timer.end(end);
             // The method for the answer goes on in the trace of the effect.
-            let answer = answer.map(|arguments| {
-                let method = String::new();
-                span.in_scope(|| SavedMessage { method, arguments }.traced().arguments)
-            });
+            let answer =
+                answer.map(|it| span.in_scope(|| SavedMessage::new("", it).traced().arguments));
             self.publish(&jobs, &answer);
             tokio::task::coop::consume_budget().await;
         }

@@ -172,8 +172,7 @@ impl UnsavedEffect {
             then: then.to_owned(),
             answer: None,
         };
-        let method = name.to_owned();
-        let message = SavedMessage { method, arguments }.traced();
+        let message = SavedMessage::new(name, arguments).traced();
         Ok(UnsentMessage::of_effect(message, effect, is_ordered))
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::Attempt;
+use super::return_address::ReturnAddress;
 use crate::actor::Actor;
 use crate::actor::any_actor::{AnyActor, run_message};
 use crate::actor::cell::envelope::Item;
@@ -17,13 +18,13 @@ use crate::actor::turn::{DeliveryKind, LastSave, LastWrite, TurnAnswer, sends};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
-use crate::message::schema::OwnMethod;
+use crate::message::schema::{OwnMethod, Schema};
 use crate::message::{Body, Message, decode_reply, encode};
 use crate::runtime::lock::Mutex;
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::{
     AttemptAnswer, DurableAttempt, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedAttempt, ReceivedCall,
-    SaveError,
+    SaveError, SavedMessage,
 };
 
 /// The most messages in the mailbox whose receipts are read ahead.
@@ -34,6 +35,8 @@ pub(crate) struct OnceDelivery {
     attempt: ReceivedAttempt,
     node: Option<NodeId>,
     route: Mutex<ReplyRoute>,
+    /// Set for a durable call.
+    return_address: Option<Box<ReturnAddress>>,
 }
 
 struct ReplyRoute {
@@ -81,21 +84,28 @@ impl OnceDelivery {
             method,
             conversion: converter.as_ref().map(|it| Arc::clone(&it.conversion)),
         };
-        Self::of(
-            ReceivedAttempt::Call(request, attempt.age, Instant::now()),
-            converter,
-            caller,
-        )
+        let attempt = ReceivedAttempt::Call(request, attempt.age, Instant::now());
+        Arc::new(Self::of(attempt, converter, caller))
     }
 
-    /// Begins the delivery of a durable message.
-    pub(crate) fn durable(attempt: DurableAttempt, caller: RemotePort) -> Arc<Self> {
-        Self::of(ReceivedAttempt::Durable(attempt), None, caller)
-    }
-
-    fn of(attempt: ReceivedAttempt, converter: Option<Converter>, caller: RemotePort) -> Arc<Self> {
+    /// Begins the delivery of a durable message, whose method has this type of reply.
+    pub(crate) fn durable(
+        attempt: DurableAttempt,
+        (message, reply): (&SavedMessage, Option<&'static Schema>),
+        caller: RemotePort,
+    ) -> Arc<Self> {
+        let reply = reply.filter(|_| !attempt.is_release);
+        let address = reply.and_then(|it| ReturnAddress::of(message, it));
         Arc::new(Self {
+            return_address: address.map(Box::new),
+            ..Self::of(ReceivedAttempt::Durable(attempt), None, caller)
+        })
+    }
+
+    fn of(attempt: ReceivedAttempt, converter: Option<Converter>, caller: RemotePort) -> Self {
+        Self {
             attempt,
+            return_address: None,
             node: caller.node().cloned(),
             route: Mutex::new(ReplyRoute {
                 caller,
@@ -105,7 +115,7 @@ impl OnceDelivery {
                 converter,
                 gated: None,
             }),
-        })
+        }
     }
 
     /// Returns the port for the method.
@@ -188,11 +198,19 @@ impl Answer for OnceDelivery {
     }
 
     fn reply(&self, id: RequestId, token: FencingToken, encode: Encode<'_>) {
+        let mut archive = || {
+            Form::Saved
+                .scope(|| archived(&mut *encode))
+                .map(Body::from_buf)
+        };
+        if let Some(address) = &self.return_address {
+            return address.take_reply(archive());
+        }
         if self.is_durable() {
             return;
         }
-        let reply = match Form::Saved.scope(|| archived(encode)) {
-            Ok(reply) => Body::from_buf(reply),
+        let reply = match archive() {
+            Ok(reply) => reply,
             Err(error) => {
                 return self.fail(id, Failure::Lost(CallError::reply_not_encoded(&error)));
             }
@@ -241,10 +259,7 @@ pub(crate) fn deliver<'a>(
 }
 
 async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDelivery>) {
-    let begun = match actor.cx().durable() {
-        Some(it) => it.begin_attempt(&call.attempt).await,
-        None => Err(AttemptAnswer::NoStore),
-    };
+    let begun = begin(&mut actor.cx(), &call).await;
     if let Err(answer) = begun {
         // Before the envelope is dropped, whose port would answer `NoReply`.
         return call.release(actor, Some(answer));
@@ -261,6 +276,9 @@ async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDelivery>) {
             turn.facts.may_be_retried = turn.asks_for_retry && !has_sent;
         }
     }
+    if let Some(address) = &call.return_address {
+        address.stage_reply(&mut actor.cx());
+    }
     match finish(&mut actor.cx(), &call, id).await {
         Ok(()) if call.is_durable() => call.release(actor, Some(AttemptAnswer::AlreadyHandled)),
         Ok(()) => call.release(actor, None),
@@ -269,6 +287,19 @@ async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDelivery>) {
         }
         Err(error) => call.route.lock().caller.fail(Failure::Lost(error)),
     }
+}
+
+/// Returns the answer to an attempt whose method must not run.
+async fn begin(cx: &mut AnyContext<'_>, call: &OnceDelivery) -> Result<(), AttemptAnswer> {
+    if let Some(address) = &call.return_address {
+        address.admit(cx).await.map_err(AttemptAnswer::NotSaved)?;
+    }
+    let durable = cx.durable().ok_or(AttemptAnswer::NoStore)?;
+    durable.begin_attempt(&call.attempt).await?;
+    if let Some(address) = &call.return_address {
+        address.begin(cx);
+    }
+    Ok(())
 }
 
 /// Carries out the verdict on a method that has returned. An error takes the place of its reply.

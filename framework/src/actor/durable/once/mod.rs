@@ -1,10 +1,11 @@
 //! Calls that may be repeated, because the actor saves their keys with its state (rule W44).
 //!
 //! ```text
-//! call       the caller's side: sends attempts until one has an answer
-//! durable    the same for the messages of an outbox, which have numbers in place of keys
-//! sending    the way of one attempt to its actor
-//! delivery   the actor's side: holds the reply back until the key is saved
+//! call             the caller's side: sends attempts until one has an answer
+//! durable          the same for the messages of an outbox, which have numbers in place of keys
+//! sending          the way of one attempt to its actor
+//! delivery         the actor's side: holds the reply back until the key is saved
+//! return_address   saves the reply of a durable call with its turn
 //! ```
 //! An attempt is a message of its own kind, with the real message inside. So a node of an older
 //! release refuses it, and does not run the method without its key. Attempts within one process
@@ -13,6 +14,7 @@
 mod call;
 mod delivery;
 mod durable;
+mod return_address;
 mod sending;
 
 use std::time::Duration;

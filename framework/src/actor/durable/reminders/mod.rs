@@ -35,7 +35,7 @@ use crate::actor::turn::{DeliveryKind, LastWrite};
 use crate::header::exit::{ExitReason, log_failure};
 use crate::header::{Header, panics};
 use crate::message::form::Form;
-use crate::message::{EncodeError, FrameBuf};
+use crate::message::{Body, EncodeError, FrameBuf};
 use crate::mutations::ActorMutation;
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::{Change, Reminder, SavedMessage, StoredState, StoredTypes, Sweep, pauses};
@@ -190,28 +190,29 @@ impl SavedMessage {
         form.scope(|| (wire.encode)(message, &mut buf))?;
         let name = stored_name(M::Actor::RENAMED, M::NAME);
         let method = method_of::<M::Actor>(name).expect("an actor lists all its messages");
-        Ok(Self {
-            method: name.to_owned(),
-            arguments: StoredState::with_schema(method.arguments.own(), &bytes),
-        })
+        let arguments = StoredState::with_schema(method.arguments.own(), &bytes);
+        Ok(Self::new(name, arguments))
     }
 
     /// Returns the message as a cast, or the reason why this program cannot read it.
     pub(crate) fn read<A: Actor>(&self, system: &System) -> Result<A::Envelope, String> {
         let method = method_of::<A>(&self.method).ok_or("the method is gone")?;
-        let data = self.arguments.data().ok_or("the arguments are damaged")?;
-        let converted = StoredTypes::of_method(method)
-            .in_system(system)
-            .convert(data);
-        let decoded = match converted.map_err(|it| it.to_string())? {
+        let decoded = match self.converted(&StoredTypes::of_method(method).in_system(system))? {
             (0, body) => (method.decode)(&body, RemotePort::none()),
             (reader, body) => (method.older[reader - 1].decode)(&body),
         };
         decoded.map_err(|it| it.to_string())
     }
+
+    /// Returns the index of the type that reads the arguments, and their archive for it.
+    fn converted(&self, types: &StoredTypes) -> Result<(usize, Body), String> {
+        let arguments = self.all_arguments().map_err(|it| it.to_string())?;
+        let data = arguments.data().ok_or("the arguments are damaged")?;
+        types.convert(data).map_err(|it| it.to_string())
+    }
 }
 
-pub(super) fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
+pub(crate) fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
     A::WIRE?.methods.iter().find(|method| method.name == name)
 }
 

@@ -39,6 +39,9 @@ impl<A: Actor> Context<A> {
 }
 
 async fn remove_all(cx: &mut AnyContext<'_>, mut rest: Option<RowRange>) -> Result<(), SaveError> {
+    if let Some(autosave) = cx.autosave() {
+        autosave.allow_write("calls `remove_range`")?;
+    }
     if let Some(autosave) = cx.autosave().filter(|it| !it.staged.is_empty()) {
         let why = "`remove_range` is written at once, and so must come before the staged changes of its turn";
         return Err(autosave.staged.refuse(SaveError::Failed(why.to_owned())));

@@ -1,0 +1,49 @@
+//! Joins the archives of single values into the arguments of a method, without their Rust types.
+
+use super::input::Input;
+use super::layout::{LaidField, Layout, Structure};
+use super::plan::{Conversion, Mismatch};
+use crate::message::Body;
+use crate::message::body::BODY_ALIGN;
+
+impl Layout {
+    /// Returns the type and the archive of the arguments that have these values.
+    pub(crate) fn join(values: Vec<(Self, &[u8])>) -> Result<(Self, Body), Mismatch> {
+        // Pointers are relative, so archives that follow each other are a record with wide gaps.
+        let (mut all, mut fields) = (Vec::new(), Vec::new());
+        for (index, (layout, archive)) in values.into_iter().enumerate() {
+            all.resize(all.len().next_multiple_of(BODY_ALIGN), 0);
+            fields.push(LaidField {
+                offset: all.len() + Input(archive).root(layout.size)?,
+                ..LaidField::new(&index.to_string(), false, layout)
+            });
+            all.extend(archive);
+        }
+        let arguments = Self::record("arguments", fields.clone());
+        let with_gaps = Self {
+            structure: Structure::Record(fields),
+            size: all.len(),
+            shape: !arguments.shape,
+            ..arguments.clone()
+        };
+        let joined =
+            Conversion::rewriting(&with_gaps, &arguments)?.apply(&Body::new(all.into()))?;
+        Ok((arguments, joined))
+    }
+
+    /// Returns the type of the only argument, which has the same archives, or else this type.
+    pub(crate) fn into_sole_argument(mut self) -> Self {
+        match &mut self.structure {
+            Structure::Record(fields) if self.word == "arguments" && fields.len() == 1 => {
+                fields.remove(0).layout
+            }
+            _ => self,
+        }
+    }
+
+    /// Returns whether an archive of this type has the `Err` of a `Result`.
+    pub(crate) fn is_err(&self, archive: &[u8]) -> bool {
+        let input = Input(archive);
+        self.word == "result" && input.root(self.size).and_then(|it| input.tag(it)) == Ok(1)
+    }
+}

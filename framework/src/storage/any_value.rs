@@ -1,0 +1,111 @@
+//! [`AnyValue`] and [`AnyAnswer`]: values whose Rust type their holder does not know.
+//!
+//! Both are stored for ever. The JSON of an archive knows an `AnyValue` by the name of its first
+//! field, and shows the value in it.
+
+use std::fmt;
+
+use super::stored::{StoredState, archive_of, prefixed};
+use super::types::StoredTypes;
+use crate::message::schema::{Layout, Mismatch};
+use crate::message::{Body, EncodeError, Storable};
+
+/// A value of any type, with the text of its schema.
+#[quorate::message]
+#[derive(Clone, PartialEq, Eq)]
+pub struct AnyValue {
+    pub(super) any_schema: String,
+    pub(super) any_archive: Vec<u8>,
+}
+
+/// The answer to a durable call or an effect, for a method that takes answers of all types.
+#[quorate::message]
+#[derive(Clone, Debug)]
+pub enum AnyAnswer {
+    /// The reply of a turn that is saved, or the `Ok` of an effect.
+    Value(AnyValue),
+    /// The `Err` of a turn that is undone, or of an effect that was given up.
+    Error(AnyValue),
+    /// The turn cannot be saved for this reason, and is undone. The call may be made again.
+    Refusal(String),
+}
+
+#[allow(clippy::missing_errors_doc)]
+impl AnyValue {
+    /// Encodes a value.
+    pub fn of<T: Storable>(value: &T) -> Result<Self, EncodeError> {
+        let archive = archive_of(value)?;
+        Ok(Self::new(&T::STORED_SCHEMA.own().text, &archive))
+    }
+
+    pub(crate) fn new(schema: &str, archive: &[u8]) -> Self {
+        Self {
+            any_schema: schema.to_owned(),
+            any_archive: archive.to_vec(),
+        }
+    }
+
+    /// Returns the bytes of the archive, without those of the schema.
+    pub fn size(&self) -> usize {
+        self.any_archive.len()
+    }
+
+    /// Returns the value as JSON; `None` if its type contains a hand-written `Message`.
+    pub fn to_json(&self) -> Option<String> {
+        self.layout().ok()?.json(&self.any_archive).ok()
+    }
+
+    /// Returns the archive for the type with this schema. `types` is asked only for another type.
+    pub(crate) fn convert(
+        &self,
+        schema: &str,
+        types: &dyn Fn() -> StoredTypes,
+    ) -> Result<Body, Mismatch> {
+        if self.any_schema == schema {
+            return Ok(Body::new(self.any_archive.clone().into()));
+        }
+        let stored = StoredState::with_layout(&self.layout()?, &self.any_archive);
+        let data = stored.data().ok_or_else(|| Mismatch::new("is damaged"))?;
+        Ok(types().convert(data)?.1)
+    }
+
+    pub(super) fn layout(&self) -> Result<Layout, Mismatch> {
+        Layout::parse(&self.any_schema)
+    }
+}
+
+impl AnyAnswer {
+    /// Wraps the saved answer of an effect.
+    pub(super) fn of_effect(answer: &StoredState) -> Self {
+        match answer.sole_value() {
+            Ok((layout, archive)) if layout.is_err(archive) => {
+                Self::Error(AnyValue::new(&layout.to_string(), archive))
+            }
+            Ok((layout, archive)) => Self::Value(AnyValue::new(&layout.to_string(), archive)),
+            Err(damage) => Self::Refusal(damage.to_string()),
+        }
+    }
+}
+
+impl StoredState {
+    pub(super) fn with_layout(layout: &Layout, archive: &[u8]) -> Self {
+        Self {
+            shape: Self::shape_for(layout.shape),
+            bytes: prefixed(&layout.to_string(), archive),
+        }
+    }
+
+    /// Returns the type and the archive of this value, or of the only one of these arguments.
+    pub(super) fn sole_value(&self) -> Result<(Layout, &[u8]), Mismatch> {
+        let layout = self.data().and_then(|it| it.writer());
+        let archive = self.prefix_bytes().and_then(|it| self.bytes.get(it..));
+        let found = layout.map(Layout::into_sole_argument).zip(archive);
+        found.ok_or_else(|| Mismatch::new("is damaged"))
+    }
+}
+
+impl fmt::Debug for AnyValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "AnyValue({} bytes)", self.size())
+    }
+}
