@@ -29,8 +29,12 @@ impl FormatVersion {
     pub(crate) const PAGES: Self = Self(4);
     /// The version that has brought replicas without records.
     pub(crate) const THIN_REPLICAS: Self = Self(5);
+    /// The version that has brought durable messages with a return address.
+    pub(crate) const CALLS: Self = Self(6);
     /// The newest version of a published build.
-    const NEWEST: Self = Self::THIN_REPLICAS;
+    const NEWEST: Self = Self::CALLS;
+    /// The versions that keep older nodes from the leases of actors (K18).
+    pub(crate) const BARRING: [Self; 2] = [Self::PAGES, Self::CALLS];
 
     /// Returns the newest version that this build reads and writes.
     pub fn newest() -> Self {

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{OnceCell, Semaphore};
 
 use crate::config::{Config, StoreKind};
+use crate::format::FormatVersion;
 use crate::id::{Epoch, ResourceId, ResourceName, Scope};
 use crate::records::{Record, ShardTotals, ShardUsage, WallTime};
 
@@ -22,6 +23,8 @@ use super::rows::shard_of_rows;
 const BACKGROUND_PAGES_MAX: usize = 8;
 /// The longest wait for the answer whether the regions can have rows.
 const FORMAT_WAIT: Duration = Duration::from_secs(1);
+/// The longest wait for the change to format 6, which takes a few rounds between the regions.
+const CALLS_WAIT: Duration = Duration::from_secs(3);
 
 /// Returns the JSON that shows the record of a key to SQL. It must not panic.
 pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync>;
@@ -39,6 +42,7 @@ pub(crate) struct Stores {
     pub(super) page_permits: Arc<Semaphore>,
     /// Set when the wait for the format is over: for regional names, then for global ones.
     format_waits: [OnceCell<()>; 2],
+    calls_waits: [OnceCell<()>; 2],
 }
 
 /// A store outside of the regions. [`Stores`] documents the methods.
@@ -89,6 +93,7 @@ impl Stores {
             database,
             page_permits: Arc::new(Semaphore::new(BACKGROUND_PAGES_MAX)),
             format_waits: Default::default(),
+            calls_waits: Default::default(),
         })
     }
 
@@ -207,6 +212,26 @@ impl Stores {
         self.format_waits[usize::from(is_global)]
             .get_or_init(wait)
             .await;
+    }
+
+    /// Has the regions change to format 6, and waits for that. If they cannot, only the first
+    /// callers wait in vain.
+    pub(super) async fn allow_calls(&self, resource: &ResourceId) -> Result<(), SaveError> {
+        let is_written = self.regions.watch_format(resource, FormatVersion::CALLS);
+        let wait = async || {
+            let mut is_written = is_written.subscribe();
+            drop(tokio::time::timeout(CALLS_WAIT, is_written.wait_for(|it| *it)).await);
+        };
+        let is_global = resource.scope == Scope::Global;
+        self.calls_waits[usize::from(is_global)]
+            .get_or_init(wait)
+            .await;
+        if !*is_written.borrow() {
+            let why = "a durable call needs format 6, to which the regions change once they all \
+                       answer, and all their nodes are upgraded; see `quorate nodes`";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
+        Ok(())
     }
 
     /// Returns the reason why a shard of this node cannot use the database at present.

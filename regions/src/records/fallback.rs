@@ -1,13 +1,15 @@
 //! The operations of format 4 for a region that writes an older format (K18).
 
+use crate::format::FormatVersion;
 use crate::id::{ResourceId, ResourceName};
 
 use super::message::{KeySave, OpAnswer, RecordOp, RecordReply, ShardOp, ShardRead};
 
-/// Returns the empty shard that a region stores once all regions have written format 4. Its name
+/// Returns the empty shard that a region stores once all regions have written a format. Its name
 /// never changes.
-pub(crate) fn format_proof() -> ResourceId {
-    ResourceId::global(ResourceName::new("quorate.format-4").expect("the name is valid"))
+pub(crate) fn format_proof(format: FormatVersion) -> ResourceId {
+    let name = ResourceName::new(&format!("quorate.format-{format}"));
+    ResourceId::global(name.expect("the name is valid"))
 }
 
 impl RecordOp {

@@ -328,7 +328,11 @@ async fn a_message_in_an_old_format_gets_no_promise_of_data_that_its_sender_cann
     assert!(!is_barred(FormatVersion::CHANGES).await);
     let proof = RecordRequest {
         binding: op().binding,
-        ops: vec![RecordOp::Write(format_proof(), Epoch(1), ShardOp::Open(0))],
+        ops: vec![RecordOp::Write(
+            format_proof(FormatVersion::PAGES),
+            Epoch(1),
+            ShardOp::Open(0),
+        )],
     };
     replica
         .handle_records(proof, TIMEOUT)

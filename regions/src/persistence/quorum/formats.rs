@@ -1,4 +1,4 @@
-//! Finds out whether all regions write format 4 (K18).
+//! Finds out whether all regions write format 4, or format 6 (K18).
 //!
 //! The first node that sees this stores a proof in the regions. So a node that starts while a
 //! region is down learns it too, and the regions keep older nodes from the leases of global names.
@@ -17,10 +17,10 @@ use crate::records::{RecordOp, RecordReply, ShardOp, ShardRead, format_proof};
 
 use super::store::{QuorumStore, READY_PAUSE, Shared};
 
-/// The question for the names of one scope, which is asked on first use.
+/// The question about one format for the names of one scope, which is asked on first use.
 pub(super) struct FormatQuestion {
     asked: Once,
-    has_pages: watch::Sender<bool>,
+    is_written: watch::Sender<bool>,
 }
 
 impl QuorumStore {
@@ -36,32 +36,46 @@ impl QuorumStore {
     }
 
     pub(super) fn watch_pages(&self, shard: &ResourceId) -> &watch::Sender<bool> {
-        let question = &self.0.formats[usize::from(shard.scope == Scope::Global)];
+        self.watch_format(shard, FormatVersion::PAGES)
+    }
+
+    /// Returns the answer for one of the [barring](FormatVersion::BARRING) formats.
+    pub(crate) fn watch_format(
+        &self,
+        shard: &ResourceId,
+        format: FormatVersion,
+    ) -> &watch::Sender<bool> {
+        let questions = &self.0.formats[usize::from(format == FormatVersion::CALLS)];
+        let question = &questions[usize::from(shard.scope == Scope::Global)];
         question.asked.call_once(|| {
-            let (store, answer) = (Arc::downgrade(&self.0), question.has_pages.clone());
+            let (store, answer) = (Arc::downgrade(&self.0), question.is_written.clone());
             self.runtime()
-                .spawn(erased(keep_asking(store, shard.clone(), answer)));
+                .spawn(erased(keep_asking(store, shard.clone(), format, answer)));
         });
-        &question.has_pages
+        &question.is_written
     }
 
     /// Returns whether a region wrote format 4 at its last answer to a small operation.
     pub(super) fn writes_pages(&self, region: &RegionName) -> bool {
-        let remote = self.remotes().get(region);
-        remote.is_some_and(|it| it.version() >= FormatVersion::PAGES)
+        self.writes(region, FormatVersion::PAGES)
     }
 
-    async fn ask_for_pages(&self, shard: &ResourceId) -> bool {
+    fn writes(&self, region: &RegionName, format: FormatVersion) -> bool {
+        let remote = self.remotes().get(region);
+        remote.is_some_and(|it| it.version() >= format)
+    }
+
+    async fn ask_for(&self, shard: &ResourceId, format: FormatVersion) -> bool {
         let voters = self.voters(shard).await;
-        let read = RecordOp::Read(format_proof(), None, ShardRead::Summary);
+        let read = RecordOp::Read(format_proof(format), None, ShardRead::Summary);
         let is_proof = |it: &_| matches!(it, RecordReply::Summary(it) if it.fence.is_some());
         let quorum = majority(voters.len());
         let proofs = self.count_replies(&voters, &read, is_proof).await;
-        let are_ready = voters.iter().all(|(region, _)| self.writes_pages(region));
+        let are_ready = voters.iter().all(|(region, _)| self.writes(region, format));
         if shard.scope != Scope::Global {
             return are_ready && !voters.is_empty();
         }
-        let write = RecordOp::Write(format_proof(), Epoch(1), ShardOp::Open(0));
+        let write = RecordOp::Write(format_proof(format), Epoch(1), ShardOp::Open(0));
         proofs >= quorum
             || ((proofs > 0 || are_ready)
                 && self.count_replies(&voters, &write, is_proof).await >= quorum)
@@ -87,11 +101,16 @@ impl QuorumStore {
     }
 }
 
-async fn keep_asking(store: Weak<Shared>, shard: ResourceId, has_pages: watch::Sender<bool>) {
+async fn keep_asking(
+    store: Weak<Shared>,
+    shard: ResourceId,
+    format: FormatVersion,
+    answer: watch::Sender<bool>,
+) {
     while let Some(store) = store.upgrade().map(QuorumStore) {
         let has_config = store.watch_config().borrow().is_some();
-        if has_config && store.ask_for_pages(&shard).await {
-            has_pages.send_replace(true);
+        if has_config && store.ask_for(&shard, format).await {
+            answer.send_replace(true);
             return;
         }
         drop(store);
@@ -103,7 +122,7 @@ impl Default for FormatQuestion {
     fn default() -> Self {
         Self {
             asked: Once::new(),
-            has_pages: watch::Sender::default(),
+            is_written: watch::Sender::default(),
         }
     }
 }

@@ -58,7 +58,7 @@ pub(super) struct Shared {
     /// Set when the regions keep records: for regional names, then for global ones.
     ready: [OnceCell<()>; 2],
     /// The same for format 4.
-    pub(super) formats: [FormatQuestion; 2],
+    pub(super) formats: [[FormatQuestion; 2]; 2],
     budget: RepairBudget,
     backlog: Mutex<BTreeMap<RegionName, u64>>,
 }

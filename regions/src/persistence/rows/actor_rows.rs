@@ -75,6 +75,11 @@ impl RowStore for ActorRows {
         self.host.rows().is_ready()
     }
 
+    fn allow_calls(&self) -> Storing<()> {
+        let host = Arc::clone(&self.host);
+        Box::pin(async move { host.rows().allow_calls().await })
+    }
+
     fn create(&self, space: RowSpace) -> Storing<()> {
         let guard = self.begin_write([space.id].into());
         let row = SpaceRow {

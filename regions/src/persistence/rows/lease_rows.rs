@@ -84,6 +84,12 @@ impl LeaseRows {
         stores.is_some_and(|it| it.regions.has_pages(&self.resource))
     }
 
+    /// See [`Stores::allow_calls`].
+    pub(super) async fn allow_calls(&self) -> Result<(), SaveError> {
+        let stores = self.stores.upgrade().ok_or(SaveError::InDoubt)?;
+        stores.allow_calls(&self.resource).await
+    }
+
     pub(super) fn mark_snapshot(&self, room: Arc<Semaphore>) -> Arc<BackupSnapshot> {
         self.snapshots.mark(self.clock.passed(), room)
     }

@@ -53,18 +53,28 @@ impl Replica {
         let is_old = version < FormatVersion::RECORDS && version < self.format_version();
         // A replica of an earlier release would refuse a vote that this one counts.
         let has_old_replicas = self.format_version() < FormatVersion::CHANGES;
-        // A node before format 4 knows no rows, and a move of records would lose them (K18).
-        let lacks_pages =
-            version < FormatVersion::PAGES && self.format_version() >= FormatVersion::PAGES;
+        // A node before format 4 knows no rows, and a move of records would lose them. One before
+        // format 6 knows no durable calls (K18).
         let is_global = |it: &ResourceId| it.scope == Scope::Global;
-        let bars_global = lacks_pages
-            && requests.iter().filter_map(wanted).any(is_global)
-            && !self.lacks_format_proof().await;
-        let may_have_rows =
-            |it: &ResourceId| it.scope.kind().is_some() && (bars_global || !is_global(it));
+        let (mut bars_regional, mut bars_global) = (false, false);
+        for format in FormatVersion::BARRING {
+            if version < format && self.format_version() >= format {
+                bars_regional = true;
+                bars_global |= requests.iter().filter_map(wanted).any(is_global)
+                    && !self.lacks_format_proof(format).await;
+            }
+        }
+        let needs_format = |it: &ResourceId| {
+            it.scope.kind().is_some()
+                && if is_global(it) {
+                    bars_global
+                } else {
+                    bars_regional
+                }
+        };
         let is_barred = |acceptor: &Acceptor, request: &Request| {
             (is_old && wants_marked_shard(acceptor, request))
-                || (lacks_pages && wanted(request).is_some_and(may_have_rows))
+                || wanted(request).is_some_and(needs_format)
                 || (has_old_replicas && proposes_other_regions(acceptor, request))
         };
         // Without this check a leader could promise what a lost entry had promised to another.

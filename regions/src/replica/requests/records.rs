@@ -63,11 +63,7 @@ impl Replica {
         if !self.doubted_starts().is_empty() {
             return Err(ProposeError::Doubtful);
         }
-        change_format(
-            &inner.raft,
-            inner.writer.formats(),
-            FormatVersion::automatic(),
-        );
+        change_format(&inner.raft, inner.writer.formats(), wanted_format(&request));
         if self.format_version() < request.format() {
             return Err(ProposeError::OldFormat);
         }
@@ -103,12 +99,16 @@ impl Replica {
         self.inner.writer.records().room()
     }
 
-    /// Returns whether this replica knows that it lacks the proof of format 4 (K18).
-    pub(super) async fn lacks_format_proof(&self) -> bool {
+    /// Returns whether this replica knows that it lacks the proof of a format (K18).
+    pub(super) async fn lacks_format_proof(&self, format: FormatVersion) -> bool {
         let Some(binding) = self.read(|acceptor, _, _| acceptor.binding()) else {
             return true;
         };
-        let ops = vec![RecordOp::Read(format_proof(), None, ShardRead::Summary)];
+        let ops = vec![RecordOp::Read(
+            format_proof(format),
+            None,
+            ShardRead::Summary,
+        )];
         let answer = self.read_records(RecordRequest { binding, ops }).await;
         let replies = answer.ok().and_then(|it| it.replies.ok());
         matches!(replies.as_deref(), Some([RecordReply::Summary(it)]) if it.fence.is_none())
@@ -119,6 +119,17 @@ impl Replica {
         let answer = self.inner.state.read_records(request, permit).await;
         answer.map_err(|error| ProposeError::Stopped(StopCause::Disk(error.to_string().into())))
     }
+}
+
+/// Returns the format to which a request asks the region to change. A node looks for the proof of
+/// durable calls only when an actor needs them.
+fn wanted_format(request: &RecordRequest) -> FormatVersion {
+    let (calls, automatic) = (FormatVersion::CALLS, FormatVersion::automatic());
+    let asks = |op: &RecordOp| matches!(op, RecordOp::Read(it, None, ShardRead::Summary) if *it == format_proof(calls));
+    if request.ops.iter().any(asks) {
+        return calls.max(automatic);
+    }
+    automatic
 }
 
 /// Returns whether the operation saves data. During a move, an empty record stands for a delete.
