@@ -53,8 +53,8 @@
 //! | To | Use | See also |
 //! | --- | --- | --- |
 //! | keep data that grows | a [`Table`], with [`cx.put`](crate::Context::put), [`get`](crate::Context::get) and [`range`](crate::Context::range) | [`TableKey`], [`TableCursor`], [`ReadError`] |
-//! | send a message that must arrive | [`cx.send`](crate::Context::send) | [`Saving::send`] |
-//! | do work outside of the program | an [`Effect`], with [`cx.run`](crate::Context::run) | [`EffectAttempt`], [`EffectError`], [`GaveUp`] |
+//! | send a message that must arrive | [`cx.send`](crate::Context::send) | [`Saving::send`], [`Request::then`](crate::Request::then) |
+//! | do work outside of the program | an [`Effect`], with [`cx.run`](crate::Context::run) | [`EffectAttempt`], [`EffectError`], [`GaveUp`], [`StreamingEffect`] |
 //! | get a message later, also after a restart | [`cx.remind`](crate::Context::remind) and [`remind_every`](crate::Context::remind_every) | [`REMINDERS_MAX`] |
 //! | make a call safe to repeat | [`once`](crate::Request::once), at the caller | [`OnceCall`] |
 //! | delete the state, the tables and the reminders | [`cx.forget`](crate::Context::forget) | |
@@ -73,7 +73,8 @@
 pub use crate::actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub use crate::actor::durable::{
     AnswerMethod, DurableCall, DurableMessage, Effect, EffectAttempt, EffectError, EffectRun,
-    MethodTaking, ReadError, Saving, Stateful, Table, TableCursor,
+    MethodTaking, Progress, ReadError, Saving, Stateful, StreamingEffect, StreamingRun, Table,
+    TableCursor,
 };
 pub use crate::lease::{Lease, Validity};
 pub use crate::storage::{

@@ -58,6 +58,8 @@ pub enum ActorMutation {
     IgnoresOrder,
     /// The method of a durable call may write a checkpoint, which has the mark and no reply (D11).
     CallMakesCheckpoint,
+    /// A load misses the items that an effect has reported, so its next attempt repeats them (F12).
+    LoadsNoItems,
     /// A message whose attempt has failed counts as delivered (D5).
     DropsFailed,
     /// A release is sent before the removal of its messages is confirmed (D6).

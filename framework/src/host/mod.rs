@@ -41,11 +41,11 @@
 //! Actor, Storable      the methods that other nodes may call; the schema of a stored value
 //! ActorAddress, Peer   the name in an address; the ref for an address
 //! ChildSpec, Spec      the store, name, policy, lifetime, eviction, view and watch of an actor
-//! Effect               the types of its saved inputs
+//! Effect, EffectRun    the types of its saved inputs; an effect without its types
 //! Lease, Validity      the end of a lease, its holds and its admission, and the work that waits
 //! PeerCheck            the guard and the end of a session, in `remote::SessionTerms`
 //! Redirector           held casts, early, refused and denied calls, absent actors, refs that move
-//! Saving               the system and the context of its actor
+//! Saving               the system of its actor; messages and effects without types; its refusal
 //! SchemaCheck          the stored types of a program
 //! StateStore           rows, indexes, wake-ups, the lifetime, the hold of a restore, the status of
 //!                      the outbox
@@ -58,6 +58,7 @@
 //! ```
 
 mod index_rows;
+mod steps;
 mod work;
 
 // Actors that run, and the refs to them.
@@ -99,7 +100,8 @@ pub use crate::actor::durable::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
 // Steps of workflows, whose types their actor does not know.
-pub use crate::actor::durable::EncodedMessage;
+pub use self::steps::{SavedTrace, allow_calls, read_any, without_requests, workflow_types};
+pub use crate::actor::durable::{EncodedMessage, UnsavedEffect};
 pub use crate::storage::{AnyAnswer, AnyValue};
 
 // Durable messages and reminders whose actor does not run.

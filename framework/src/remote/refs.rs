@@ -254,6 +254,10 @@ impl Receivers for System {
         EffectRunners::run(self, job)
     }
 
+    fn drop_attempt(&self, effect: crate::storage::Mark) {
+        self.effects().drop_attempt(effect);
+    }
+
     fn has_attempt(&self, life: u128) -> bool {
         self.effects().has_attempt(life)
     }

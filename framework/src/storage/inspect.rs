@@ -127,7 +127,7 @@ impl SavedEntries {
 
     /// Returns the unsent messages, oldest first.
     pub async fn unsent(&self) -> Result<Vec<UnsentFacts>, SaveError> {
-        let all = self.0.read_outbox(&self.1).await?.into_iter();
+        let all = self.0.read_outbox(&self.1).await?.0.into_iter();
         let facts = all
             .filter(|(_, is_confirmed)| !is_confirmed)
             .map(|(unsent, _)| UnsentFacts::of(unsent));

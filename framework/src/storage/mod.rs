@@ -58,7 +58,8 @@ pub(crate) use self::open_record::OpenRecord;
 pub use self::open_record::REMINDERS_MAX;
 pub(crate) use self::outbox::{
     BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, EffectJob,
-    EffectOutcome, Mark, Receivers, SavedEffect, UnsentMessage, saved_at,
+    EffectOutcome, ItemBatch, Mark, Receivers, SUPERSEDED, SavedEffect, SendBatch, TOO_MANY_ITEMS,
+    UnsentMessage, saved_at,
 };
 pub use self::outbox::{
     CourierActivity, CourierPause, DurableAttempt, EFFECT_RECEIVER, GaveUp, MarkHolder, MarkQuery,
@@ -68,8 +69,8 @@ pub(crate) use self::pauses::backoff;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::{Receipts, ReceivedAttempt};
 pub(crate) use self::record::{
-    Attachment, AttemptAnswer, Callback, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX,
-    ReceivedCall, Reminder, Risk, SavedMessage, digest,
+    AttemptAnswer, Callback, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedCall,
+    Reminder, Risk, SavedMessage, digest,
 };
 pub use self::record::{ReminderFacts, ReplyFacts};
 pub use self::restore_hold::RestoreHold;

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use super::clock::{ClockReading, millis_of};
 use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
-use super::record::{KeyReceipt, risk};
+use super::record::{KeyReceipt, TableNumbers, risk};
 use super::{
     Change, Contents, Courier, EntryChange, Reminder, RestoreHold, SaveError, SaveGate, SpaceId,
-    StateStore, StoredState, Storing,
+    StateStore, StoredState, StoredTable, Storing,
 };
 use crate::header::exit::ExitReason;
 use crate::mutations::ActorMutation;
@@ -68,7 +68,7 @@ impl OpenRecord {
             let now = millis_of(self.store.clock().now_at_once());
             // An outbox without messages is left from an index, which this program may lack.
             if spaces.outbox().is_some()
-                && (self.store.indexes().is_some() || unsent.is_empty())
+                && (self.store.indexes().is_some() || unsent.0.is_empty())
                 && !ActorMutation::ForgetsIndexChange.is_planted()
             {
                 entries.outbox.note_index_change(0);
@@ -170,9 +170,13 @@ impl OpenRecord {
         let is_call =
             |it: &Change| matches!(it, Change::Entry(EntryChange::Send(it)) if it.is_call());
         let calls = changes.iter().any(is_call).then(|| self.allow_calls());
+        let first_appends = self.first_appends(&changes);
         async move {
             if needs_load {
                 return Err(SaveError::InDoubt);
+            }
+            if let Some(check) = first_appends {
+                check.await?;
             }
             if let Some(calls) = calls {
                 calls.await?;
@@ -204,6 +208,33 @@ impl OpenRecord {
             }
             Ok((next, adds_value))
         }
+    }
+
+    /// Returns the check that the tables with a first `append` have no entry yet (T14).
+    fn first_appends(&self, changes: &[Change]) -> Option<Storing<()>> {
+        let (entries, space) = self.tables()?;
+        let before_forget = changes
+            .iter()
+            .take_while(|it| !matches!(it, Change::Forget));
+        let tables = before_forget.filter_map(|change| match change {
+            Change::Number(table, 1) => Some(StoredTable(table)),
+            _ => None,
+        });
+        let tables = Some(Vec::from_iter(tables)).filter(|it| !it.is_empty())?;
+        let entries = Arc::clone(entries);
+        Some(Box::pin(async move {
+            for table in tables {
+                if table.has_entries(&entries, space).await? {
+                    return Err(TableNumbers::mixed_keys(table.0));
+                }
+            }
+            Ok(())
+        }))
+    }
+
+    /// Returns the last key of a table that numbers its own entries, or 0.
+    pub(crate) fn last_number(&self, table: &str) -> u64 {
+        self.saved.extras.numbers.last(table).unwrap_or(0)
     }
 
     /// Returns whether the idempotency keys are entries after these changes (T9).

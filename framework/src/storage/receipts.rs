@@ -1,5 +1,6 @@
 //! Decides whether an attempt runs, by the receipt of an earlier one: an idempotency key (T9), or
-//! the mark of a sender (D3, D4, D6, D7). Each write of a method that runs has its receipt.
+//! the mark of a sender (D3, D4, D6, D7), or the saved items of an effect (F12). Each write of a
+//! method that runs has its receipt.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -12,8 +13,8 @@ use super::clock::{ClockReading, millis};
 use super::entries::EntryChange;
 use super::record::{KeyReceipt, PackedInput, RECEIPT_LIFETIME, RECEIPTS_MAX};
 use super::{
-    AttemptAnswer, Change, DurableAttempt, Mark, OpenRecord, ReceivedCall, RowKey, SaveError,
-    StoredState,
+    AttemptAnswer, Change, DurableAttempt, ItemBatch, Mark, OpenRecord, ReceivedCall, RowKey,
+    SUPERSEDED, SaveError, StoredState,
 };
 use crate::header::Header;
 use crate::message::Body;
@@ -28,6 +29,8 @@ pub(crate) enum ReceivedAttempt {
     /// A call with an idempotency key, with its age at the instant of its arrival.
     Call(ReceivedCall, Duration, Instant),
     Durable(DurableAttempt),
+    /// A batch of items, and the number of the effect's attempt that has sent it.
+    Items(ItemBatch, u64),
 }
 
 /// The part of an actor's receipts that is not saved yet.
@@ -46,6 +49,7 @@ enum Receipt {
     Key(KeyReceipt, OwnMethod),
     Mark { mark: Mark, is_first: bool },
     Release(Mark),
+    Items(ItemBatch),
 }
 
 impl ReceivedAttempt {
@@ -58,6 +62,9 @@ impl ReceivedAttempt {
                 hasher.hash_one((name, &call.key))
             }
             Self::Durable(attempt) => hasher.hash_one((attempt.life, attempt.number)),
+            Self::Items(ItemBatch { effect, index, .. }, _) => {
+                hasher.hash_one((effect.life, effect.number, index))
+            }
         }
     }
 }
@@ -127,6 +134,7 @@ impl Receipts {
                 }
                 admit_durable(record, now, attempt, &receipts)?
             }
+            ReceivedAttempt::Items(batch, _) => admit_items(record, now, batch)?,
         };
         (self.open, self.saves_reply) = (Some(receipt), false);
         Ok(())
@@ -151,6 +159,7 @@ impl Receipts {
                 is_first: std::mem::take(is_first),
             }),
             Receipt::Release(mark) => Change::Entry(EntryChange::Release(*mark)),
+            Receipt::Items(batch) => Change::Entry(EntryChange::Items(batch.clone())),
         })
     }
 
@@ -233,6 +242,7 @@ fn receipt_keys(record: &OpenRecord, attempt: &ReceivedAttempt, passed: u64) -> 
     let (marks, key) = match attempt {
         ReceivedAttempt::Call(call, ..) => (None, KeyReceipt::entry_key(&call.key)),
         ReceivedAttempt::Durable(attempt) => (spaces.marks(), attempt.mark().key()),
+        ReceivedAttempt::Items(..) => return Vec::new(),
     };
     let spaces = marks
         .into_iter()
@@ -272,6 +282,32 @@ fn admit_durable(
         mark,
         is_first: !is_counted,
     })
+}
+
+fn admit_items(
+    record: &OpenRecord,
+    now: ClockReading,
+    batch: &ItemBatch,
+) -> Result<Receipt, AttemptAnswer> {
+    let refused = |why: &str| AttemptAnswer::NotSaved(SaveError::Failed(why.to_owned()));
+    let entries = record.sending().filter(|_| !record.is_held());
+    let entries = entries.ok_or_else(|| refused(SUPERSEDED))?;
+    // The items for a state that has ended are dropped like its answers (F7).
+    let is_wanted = record.contents().extras.effects.wants(batch.effect.number);
+    if !is_wanted
+        || !entries
+            .outbox
+            .lock()
+            .items
+            .is_next(batch)
+            .map_err(refused)?
+    {
+        return Err(AttemptAnswer::AlreadyHandled);
+    }
+    Ok(Receipt::Items(ItemBatch {
+        saved_at: now.passed,
+        ..batch.clone()
+    }))
 }
 
 fn decode<T>(

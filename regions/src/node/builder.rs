@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use quorate::durable::{Progress, StreamingEffect};
 use quorate::host::{EffectFunction, SchemaFile, SharedLog, StoredTypes};
 use quorate::message::Storable;
 use quorate::{
@@ -285,6 +286,21 @@ impl ClusterBuilder {
     {
         self.types.add_stored(effect.stored_types());
         (self.effects).push(EffectFunction::batches(effect, batch_max, function));
+        self
+    }
+
+    /// As [`effect`](Self::effect), for a function that passes items to its actor. See
+    /// [`StreamingEffect`].
+    pub fn streaming_effect<I: Storable, P: Message, O: Message, Work>(
+        mut self,
+        effect: StreamingEffect<I, P, O>,
+        function: impl FnOnce(EffectAttempt, I, Progress<P>) -> Work + Clone + Send + Sync + 'static,
+    ) -> Self
+    where
+        Work: Future<Output = Result<O, EffectError>> + Send + 'static,
+    {
+        self.types.add_stored(effect.without_items().stored_types());
+        (self.effects).push(EffectFunction::streaming(effect, function));
         self
     }
 

@@ -156,7 +156,7 @@ impl<A: Actor> ActorCell<A> {
         let reply = method_of::<A>(&message.method).map(|it| it.reply);
         let call = OnceDelivery::durable(attempt, (&message, reply), port);
         if !is_allowed {
-            call.refuse("only a node may send a message with a return address".to_owned());
+            call.refuse("only a node may send a durable call, or an answer".to_owned());
             return Ok(());
         }
         match system.read_saved(|| message.read::<A>(system)) {

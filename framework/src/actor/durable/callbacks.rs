@@ -71,7 +71,7 @@ impl Callback {
         }
     }
 
-    fn new(method: Result<&str, &str>, answer: &'static Schema) -> Result<Self, String> {
+    pub(super) fn new(method: Result<&str, &str>, answer: &'static Schema) -> Result<Self, String> {
         let method = method.map_err(|path| {
             format!("`{path}` is no message; `then` takes a `pub` method of an actor that is not `local`")
         })?;

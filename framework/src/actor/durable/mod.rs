@@ -37,7 +37,8 @@ pub use self::callbacks::MethodTaking;
 pub(crate) use self::effects::EffectRunners;
 pub use self::effects::MovingEffects;
 pub use self::effects::{
-    AnswerMethod, Effect, EffectAttempt, EffectError, EffectFunction, EffectRun,
+    AnswerMethod, Effect, EffectAttempt, EffectError, EffectFunction, EffectRun, Progress,
+    StreamingEffect, StreamingRun, UnsavedEffect,
 };
 pub(crate) use self::events::{EventPage, LiveEvent, NoEvents};
 pub use self::events::{Events, InvalidPosition, Position};

@@ -203,6 +203,14 @@ impl Durable {
         Some(&self.autosave.as_ref()?.staged)
     }
 
+    /// Returns the last key of a numbered table, with the appends of the running turn.
+    pub(super) fn last_number(&self, table: &str) -> u64 {
+        let staged = self
+            .staged()
+            .and_then(|it| Change::last_number(&it.changes, table));
+        staged.unwrap_or_else(|| self.record.last_number(table))
+    }
+
     pub(super) fn await_field(&mut self, awaits: bool) {
         self.awaits_field = awaits;
     }

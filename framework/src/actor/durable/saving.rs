@@ -159,6 +159,23 @@ impl<'c, A: Actor> Saving<'c, A> {
         self.with(message.map(|message| Change::remind(name, message, due)))
     }
 
+    /// Returns this write, unless one of its changes is refused. That write is then dropped without
+    /// any consequence for the turn.
+    #[doc(hidden)]
+    pub fn checked(mut self) -> Result<Self, SaveError> {
+        if let Progress::Collecting(Err(_)) = self.write.progress {
+            self.write.take_changes()?;
+        }
+        Ok(self)
+    }
+
+    pub(super) fn changes(&self) -> &[Change] {
+        match &self.write.progress {
+            Progress::Collecting(Ok(changes)) => changes,
+            _ => &[],
+        }
+    }
+
     pub(super) fn with_entry(mut self, change: Result<EntryChange, SaveError>) -> Self {
         self.write.add_entry(change);
         self

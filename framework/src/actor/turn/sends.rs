@@ -12,6 +12,9 @@ use std::pin::pin;
 use crate::header::current;
 use crate::runtime::sync::set;
 
+/// The count that stands for code which must send nothing.
+const FORBIDDEN: i64 = i64::MIN;
+
 thread_local! {
     /// The count of the innermost such method on this thread. Other actors may run within that
     /// method, so it counts only while [`current::is_counted`].
@@ -41,6 +44,20 @@ pub(crate) async fn has_sent(method: impl Future<Output = ()>) -> bool {
     count != 0
 }
 
+/// Runs code of the present actor in which a request panics before it leaves.
+pub(crate) fn forbidden<R>(code: impl FnOnce() -> R) -> R {
+    let _outer = Restore(COUNT.replace(FORBIDDEN));
+    current::counted(code)
+}
+
+/// Panics within [`forbidden`].
+pub(crate) fn check_allowed() {
+    assert!(
+        !current::is_counted() || COUNT.get() != FORBIDDEN,
+        "a plain call or cast would be repeated by each replay; make it a step with `call` or `send`"
+    );
+}
+
 /// Counts a message, a task or a start.
 #[inline]
 pub(crate) fn note() {
@@ -66,5 +83,6 @@ pub(crate) fn pause() -> Option<impl Drop> {
 
 #[cold]
 fn add(change: i64) {
+    check_allowed();
     COUNT.set(COUNT.get() + change);
 }

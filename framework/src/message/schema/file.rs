@@ -6,6 +6,7 @@
 //! table ACTOR.TABLE TYPE
 //! keys ACTOR.TABLE TYPE
 //! effect NAME TYPE
+//! workflow NAME.PART TYPE
 //! index NAME.INDEX#VERSION TYPE
 //! name NAME TYPE
 //! instance ACTOR#COUNT TYPE
@@ -69,7 +70,7 @@ impl SchemaLine {
         let (kind, name, stored, reply) = match words[..] {
             [
                 kind @ ("state" | "children" | "table" | "keys" | "effect" | "index" | "name"
-                | "instance"),
+                | "instance" | "workflow"),
                 name,
                 stored,
             ] => (kind, name, stored, None),

@@ -10,7 +10,7 @@ use crate::mutations::ActorMutation;
 use crate::storage::clock::ClockReading;
 use crate::storage::outbox::RELEASED_MARK_LASTS;
 use crate::storage::tables::{EncodedEntry, StoredTable, Sweep, with_expiry};
-use crate::storage::{Change, Contents, Mark, SaveError, SpaceId, UnsentMessage};
+use crate::storage::{Change, Contents, ItemBatch, Mark, SaveError, SpaceId, UnsentMessage};
 
 /// The size up to which the entries of a space, or the idempotency keys, stay in the record.
 pub(crate) const SMALL_BYTES_MAX: usize = 4 << 10;
@@ -24,6 +24,10 @@ pub(crate) enum EntryChange {
     Remove(Bytes),
     /// Adds a message or an effect, which has no number yet, to the outbox.
     Send(UnsentMessage),
+    /// Adds a batch of items to its effect (F12).
+    Items(ItemBatch),
+    /// Gives up the effects with this name (F13).
+    CancelEffect(String),
     /// Raises the mark of a sender. The first mark of a life is counted.
     Mark {
         mark: Mark,
@@ -60,6 +64,8 @@ impl EntryChange {
             Self::Remove(key) => key.len(),
             Self::Send(unsent) => unsent.size(),
             Self::Mark { .. }
+            | Self::Items(_)
+            | Self::CancelEffect(_)
             | Self::Release(_)
             | Self::RemoveMark(_)
             | Self::Indexes
@@ -114,13 +120,21 @@ impl<'a> Draft<'a> {
 
     fn apply(&mut self, change: EntryChange, serving: Option<u64>) -> Result<(), SaveError> {
         match change {
-            EntryChange::Put(entry) => self.put(entry, serving),
+            EntryChange::Put(entry) => self.put(entry, serving)?,
             EntryChange::Remove(key) => {
                 if let Some(space) = self.next.extras.spaces.tables() {
                     self.set(space, key, None);
                 }
             }
             EntryChange::Send(unsent) => self.send(unsent)?,
+            EntryChange::Items(batch) => {
+                if let Some(space) = self.next.extras.spaces.outbox()
+                    && self.entries.outbox.add_items(&batch)
+                {
+                    self.add(space, batch.entry());
+                }
+            }
+            EntryChange::CancelEffect(name) => self.entries.outbox.cancel(&name),
             EntryChange::Mark { mark, is_first } => {
                 let space = self.count_marks(is_first.into());
                 self.add(space, mark.entry());
@@ -204,7 +218,8 @@ impl<'a> Draft<'a> {
         tail.drop_others(self.next.number, spaces);
     }
 
-    fn put(&mut self, mut entry: EncodedEntry, serving: Option<u64>) {
+    fn put(&mut self, mut entry: EncodedEntry, serving: Option<u64>) -> Result<(), SaveError> {
+        self.next.extras.numbers.check_put(&entry.key)?;
         if let Some((kept, table)) = entry.kept.zip(StoredTable::of_entry(&entry.key)) {
             let expires = self.now.latest.saturating_add(kept);
             entry.value = with_expiry(&entry.value, expires);
@@ -223,6 +238,7 @@ impl<'a> Draft<'a> {
             self.add(space, entry.schema);
         }
         self.add(space, (entry.key, entry.value));
+        Ok(())
     }
 
     fn send(&mut self, mut unsent: UnsentMessage) -> Result<(), SaveError> {

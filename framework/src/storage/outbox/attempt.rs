@@ -20,6 +20,21 @@ pub struct DurableAttempt {
 }
 
 impl DurableAttempt {
+    /// Creates the attempt that has a batch of items (F12). `index` counts the batches before it.
+    pub(crate) fn of_items(effect: Mark, index: u64, items: SavedMessage) -> Self {
+        Self {
+            life: effect.life,
+            number: effect.number,
+            previous: index,
+            // The attempt of the effect bounds it instead.
+            valid_until: u64::MAX,
+            is_release: false,
+            method: items.saved_method().into_owned(),
+            shape: items.arguments.shape,
+            arguments: items.arguments.bytes,
+        }
+    }
+
     /// Returns the question that stands for this release.
     pub fn query(&self) -> MarkQuery {
         MarkQuery {

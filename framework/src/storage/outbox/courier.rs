@@ -2,13 +2,14 @@
 
 use std::future::poll_fn;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::first_attempts::AttemptStage;
 use super::lane::SendBatch;
-use super::receivers::{CourierPauses, EffectJob, EffectOutcome, Receivers};
+use super::receivers::{CourierPauses, DurableReceiver, EffectJob, EffectOutcome, Receivers};
 use super::shared::SharedOutbox;
 use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage};
 use crate::header::{HeaderRef, WeakHeaderRef, panics};
@@ -32,6 +33,8 @@ pub(crate) struct Courier {
     lease: Option<Lease>,
     /// `None` if the sender does not run (D9).
     sender: Option<WeakHeaderRef>,
+    /// The way to a sender without a name, for the items of its effects.
+    unnamed_sender: Option<Arc<dyn DurableReceiver>>,
     /// The pause of the courier before this one, which is over.
     pub(super) resumes: Option<CourierPause>,
 }
@@ -64,9 +67,14 @@ impl CourierPause {
 
 impl Courier {
     /// Creates the courier of an actor that runs.
-    pub(crate) fn attended(receivers: Arc<dyn Receivers>, sender: &HeaderRef) -> Self {
+    pub(crate) fn attended(
+        receivers: Arc<dyn Receivers>,
+        sender: &HeaderRef,
+        unnamed_sender: Option<Arc<dyn DurableReceiver>>,
+    ) -> Self {
         Self {
             receivers,
+            unnamed_sender,
             lease: sender.lease().cloned(),
             sender: Some(sender.downgrade()),
             resumes: None,
@@ -83,6 +91,7 @@ impl Courier {
             receivers,
             lease: Some(lease),
             sender: None,
+            unnamed_sender: None,
             resumes,
         }
     }
@@ -100,13 +109,13 @@ impl Courier {
     pub(crate) async fn run(&self, shared: &SharedOutbox, store: &dyn StateStore) {
         let (mut under_way, mut effects) = (JoinSet::new(), JoinSet::new());
         let origin = shared.origin;
-        let mut had_problem = false;
-        let mut report = |problem: Option<&str>| {
+        let had_problem = AtomicBool::new(false);
+        let report = |problem: Option<&str>| {
+            let had_problem = had_problem.swap(problem.is_some(), Ordering::Relaxed);
             let is_reported = store.note_undelivered(problem);
             if let Some(problem) = problem.filter(|_| !had_problem && !is_reported) {
                 Self::log(problem);
             }
-            had_problem = problem.is_some();
         };
         if let problem @ Some(_) = shared.lock().problem() {
             report(problem);
@@ -118,6 +127,16 @@ impl Courier {
         };
         let hold = store.restore_hold();
         loop {
+            let cancelled = std::mem::take(&mut shared.lock().cancelled);
+            for effect in &cancelled {
+                self.receivers.drop_attempt(*effect);
+            }
+            // A cancellation, or an item of an effect, ends a problem without the end of a batch.
+            if (had_problem.load(Ordering::Relaxed) || !cancelled.is_empty())
+                && shared.lock().has_no_problem()
+            {
+                report(None);
+            }
             let closed = hold.filter(|it| !it.lets_send());
             while closed.is_none() && under_way.len() < BATCHES_MAX {
                 let Some(batch) = shared.lock().poll_batch(origin.elapsed()) else {
@@ -146,7 +165,7 @@ impl Courier {
                 &self.receivers.pauses().retries,
                 shared.lock().paused_life(),
             );
-            let mut finish = |batch: &SendBatch, result| {
+            let finish = |batch: &SendBatch, result| {
                 (self.receivers.pauses().first_attempts).note(batch, AttemptStage::Made);
                 let mut outbox = shared.lock();
                 outbox.handle_result(origin.elapsed(), batch, result, random_share());
@@ -182,6 +201,7 @@ impl Courier {
             batch: Arc::clone(&batch),
             lease: self.lease,
             sender: self.sender,
+            unnamed_sender: self.unnamed_sender,
             now,
         };
         let outcome = until_held(hold, async { self.receivers.run_effects(job).await }).await;

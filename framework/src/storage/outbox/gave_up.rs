@@ -27,6 +27,8 @@ pub struct GaveUp {
 }
 
 impl GaveUp {
+    pub(super) const CANCELLED: &str = "its actor has cancelled it";
+
     /// Creates such an answer, as a test of the method that takes it needs one.
     pub fn new(key: impl Into<String>, reason: impl fmt::Display, may_have_happened: bool) -> Self {
         let mut reason = reason.to_string();
@@ -54,6 +56,11 @@ impl GaveUp {
         self.may_have_happened
     }
 
+    /// Returns whether the actor has [cancelled](crate::Context::cancel_effect) the effect.
+    pub fn is_cancelled(&self) -> bool {
+        self.reason == Self::CANCELLED
+    }
+
     /// Returns the arguments for the method that takes this answer.
     pub(crate) fn into_answer(self) -> StoredState {
         let archive = archive_of(&Err::<u8, _>(self)).expect("texts can be encoded");
@@ -61,8 +68,16 @@ impl GaveUp {
     }
 
     pub(in crate::storage) fn answer_for_dropped(unsent: &UnsentMessage) -> Option<StoredState> {
+        Self::answer_for(unsent, "an operator has dropped it", true)
+    }
+
+    pub(super) fn answer_for(
+        unsent: &UnsentMessage,
+        reason: &str,
+        may_have_happened: bool,
+    ) -> Option<StoredState> {
         let key = &unsent.effect.as_ref()?.key;
-        Some(Self::new(key, "an operator has dropped it", true).into_answer())
+        Some(Self::new(key, reason, may_have_happened).into_answer())
     }
 }
 

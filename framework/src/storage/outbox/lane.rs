@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::unsent::UnsentMessage;
 use crate::header::ref_name::RefName;
 use crate::mutations::ActorMutation;
+use crate::storage::StoredState;
 
 /// The messages in the first batch of a lane, and the bounds of later ones.
 const FIRST_BATCH: usize = 8;
@@ -60,6 +61,8 @@ pub(crate) struct SendBatch {
     pub(crate) is_retry: bool,
     pub(crate) doubted_up_to: u64,
     pub(super) began: Duration,
+    /// The batches of items that the first effect has reported so far (F12).
+    pub(crate) saved_items: Vec<Arc<StoredState>>,
 }
 
 /// The number of messages that the receiver has confirmed, and the fate of the next one.
@@ -118,6 +121,7 @@ impl Lane {
             is_retry: self.has_failed(),
             doubted_up_to: self.doubted_up_to,
             began: now,
+            saved_items: Vec::new(),
         }
     }
 

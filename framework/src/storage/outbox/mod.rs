@@ -6,6 +6,8 @@
 //! queue            decides which messages are sent, and when they leave the record    (pure)
 //! lane             the messages for one receiver, their batches and their pauses      (pure)
 //! answers          the effects that have ended, until their answers are saved         (pure)
+//! items            the items that effects have reported                               (pure)
+//! cancel           ends the effects that their actor cancels                          (pure)
 //! gave_up          the answer of an effect that has ended without success
 //! index_change     keeps the outbox open until the indexes show the state             (pure)
 //! room             decides whether an outbox takes a further message                  (pure)
@@ -17,16 +19,18 @@
 //! first_attempts   keeps the pause of an old message from one courier to the next
 //! retries          lets an operator end the pauses
 //! ```
-//! The rules D1 to D10 are in `docs/internals/durable-sends.md`. The receiver decides in
+//! The rules D1 to D12 are in `docs/internals/durable-sends.md`. The receiver decides in
 //! [`receipts`](super::receipts), and `actor/durable/once/` carries the attempts. The rules F1 to
-//! F11 are in `docs/internals/effects.md`, and `actor/durable/effects/` runs the functions.
+//! F13 are in `docs/internals/effects.md`, and `actor/durable/effects/` runs the functions.
 
 mod answers;
 mod attempt;
+mod cancel;
 mod courier;
 mod first_attempts;
 mod gave_up;
 mod index_change;
+mod items;
 mod lane;
 mod queue;
 mod receivers;
@@ -41,6 +45,7 @@ pub(crate) use self::courier::Courier;
 pub use self::courier::{CourierActivity, CourierPause};
 pub(crate) use self::first_attempts::FirstAttempts;
 pub use self::gave_up::GaveUp;
+pub(crate) use self::items::{ItemBatch, SUPERSEDED, TOO_MANY_ITEMS};
 pub(crate) use self::lane::{BatchFailure, BatchFault, BatchResult, SendBatch};
 pub(crate) use self::receivers::{
     CourierPauses, DurableReceiver, EffectJob, EffectOutcome, Receivers,

@@ -18,9 +18,10 @@ use bytes::Bytes;
 
 use super::answers::Answers;
 use super::index_change::IndexChange;
+use super::items::{ItemBatch, SavedItems};
 use super::lane::{BatchFailure, BatchResult, Lane, PAUSE_MAX, SendBatch};
 use super::room::OutboxRoom;
-use super::unsent::UnsentMessage;
+use super::unsent::{Mark, UnsentMessage};
 use super::waiting::WaitingWork;
 use crate::header::ref_name::RefName;
 use crate::mutations::ActorMutation;
@@ -40,28 +41,31 @@ const PROBLEM_AFTER: Duration = Duration::from_secs(20);
 /// The messages of one sender.
 #[derive(Default)]
 pub(crate) struct Outbox {
-    lanes: BTreeMap<RefName, Lane>,
+    pub(super) lanes: BTreeMap<RefName, Lane>,
     /// The lanes that have work and no batch under way, by the time of their next batch.
-    due: BTreeSet<(Duration, RefName)>,
+    pub(super) due: BTreeSet<(Duration, RefName)>,
     /// The messages and flags of unconfirmed saves, with the numbers of those saves.
-    unconfirmed: VecDeque<(u64, OutboxEntry)>,
+    pub(super) unconfirmed: VecDeque<(u64, OutboxEntry)>,
     /// The removals and flags for the next save. A flag has its message.
     unsaved: BTreeMap<Bytes, Option<Arc<UnsentMessage>>>,
     unsaved_since: Duration,
     /// Whether no actor runs, so that the progress has no save to wait for.
     pub(super) is_unattended: bool,
-    problems: BTreeMap<RefName, String>,
+    pub(super) problems: BTreeMap<RefName, String>,
     /// The loaded lanes that an earlier courier may have reported, until their first result.
-    suspects: BTreeSet<RefName>,
+    pub(super) suspects: BTreeSet<RefName>,
     /// Whether the record had a message that the incarnation before has failed to deliver.
     pub(crate) was_behind: bool,
     batches_under_way: usize,
     answers: Answers,
     pub(super) index: IndexChange,
     room: OutboxRoom,
+    pub(crate) items: SavedItems,
+    /// The effects that were cancelled, until the courier has dropped their attempts.
+    pub(super) cancelled: Vec<Mark>,
 }
 
-enum OutboxEntry {
+pub(super) enum OutboxEntry {
     Message(Arc<UnsentMessage>),
     Flag(Arc<UnsentMessage>),
 }
@@ -105,6 +109,7 @@ impl Outbox {
         let answer = unsent.effect.as_mut().and_then(|it| it.answer.take());
         let (to, unsent) = (unsent.to.clone(), self.counted(unsent));
         if let Some(answer) = answer {
+            self.items.close(&unsent);
             return self.answers.push_kept(unsent, answer);
         }
         let lane = self.lanes.entry(to.clone()).or_default();
@@ -126,6 +131,18 @@ impl Outbox {
         if let Some(pause) = pause {
             self.schedule(pause, &to);
         }
+    }
+
+    /// Adds the next batch of an effect, which counts as progress. Returns false for any other.
+    pub(super) fn add_items(&mut self, now: Duration, batch: &ItemBatch) -> bool {
+        let Some(to) = self.items.add(batch) else {
+            return false;
+        };
+        if let Some(lane) = self.lanes.get_mut(to) {
+            lane.note_progress(now);
+        }
+        self.problems.remove(to);
+        true
     }
 
     /// Notes that the save with this number has succeeded. Returns whether it had a message or a
@@ -166,7 +183,8 @@ impl Outbox {
     pub(super) fn poll_batch(&mut self, now: Duration) -> Option<SendBatch> {
         self.next_deadline().filter(|at| *at <= now)?;
         let (_, to) = self.due.pop_first()?;
-        let batch = self.lanes.get(&to)?.next_batch(now, to);
+        let mut batch = self.lanes.get(&to)?.next_batch(now, to);
+        batch.saved_items = (batch.messages.first()).map_or_else(Vec::new, |it| self.items.of(it));
         self.batches_under_way += 1;
         Some(batch)
     }
@@ -192,7 +210,8 @@ impl Outbox {
             self.problems.remove(to);
         }
         let pause = lane.note_result(now, batch, confirmed, failure.as_ref());
-        let is_problem = !batch.is_release && lane.stalled(now) >= PROBLEM_AFTER;
+        let is_problem =
+            !batch.is_release && !lane.waiting.is_empty() && lane.stalled(now) >= PROBLEM_AFTER;
         if !batch.is_release {
             (0..confirmed).for_each(|_| self.note_delivered(now, to, answer.as_ref()));
         } else if confirmed > 0 || lane.gives_release_up() {
@@ -305,6 +324,10 @@ impl Outbox {
         self.problems.values().next().map(String::as_str)
     }
 
+    pub(super) fn has_no_problem(&self) -> bool {
+        self.problems.is_empty() && !self.has_suspects()
+    }
+
     /// Returns whether a problem from before the load may still exist.
     pub(super) fn has_suspects(&self) -> bool {
         !self.suspects.is_empty()
@@ -386,7 +409,13 @@ impl Outbox {
     }
 
     /// Removes a message that needs no release, unless it has an answer to save first.
-    fn end(&mut self, now: Duration, answer: Option<&StoredState>, unsent: Arc<UnsentMessage>) {
+    pub(super) fn end(
+        &mut self,
+        now: Duration,
+        answer: Option<&StoredState>,
+        unsent: Arc<UnsentMessage>,
+    ) {
+        self.items.close(&unsent);
         match answer.filter(|_| unsent.answer_method().is_some()) {
             Some(answer) => self.answers.push(now, unsent, answer.clone()),
             None => self.remove(now, &unsent),
@@ -395,7 +424,9 @@ impl Outbox {
 
     fn remove(&mut self, now: Duration, unsent: &UnsentMessage) {
         self.room.remove(unsent);
-        self.note_unsaved(now, unsent.key(), None);
+        for key in self.items.remove(unsent).chain([unsent.key()]) {
+            self.note_unsaved(now, key, None);
+        }
         if unsent.effect.is_none() && self.unsaved.remove(&unsent.flag_key()).is_none() {
             self.note_unsaved(now, unsent.flag_key(), None);
         }
@@ -410,6 +441,7 @@ impl Outbox {
 
     fn counted(&mut self, unsent: UnsentMessage) -> Arc<UnsentMessage> {
         self.room.add(&unsent);
+        self.items.open(&unsent);
         Arc::new(unsent)
     }
 
@@ -430,7 +462,7 @@ impl Outbox {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::{BatchFault, Mark, SavedMessage};
+    use crate::storage::{BatchFault, SavedMessage};
 
     #[test]
     fn only_repeated_losses_of_a_node_without_progress_lengthen_the_pause() {

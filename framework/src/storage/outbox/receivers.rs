@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{FirstAttempts, Retries, SendBatch};
+use super::{FirstAttempts, Mark, Retries, SendBatch};
 use crate::header::WeakHeaderRef;
 use crate::header::ref_name::RefName;
 use crate::lease::Lease;
@@ -21,6 +21,9 @@ pub(crate) trait Receivers: Send + Sync {
     /// Makes an attempt of the first effects in a batch, or waits for one that has begun (F5).
     fn run_effects(&self, job: EffectJob) -> BoxFuture<'static, EffectOutcome>;
 
+    /// Ends the attempt of an effect that is cancelled, unless other effects share it (F13).
+    fn drop_attempt(&self, effect: Mark);
+
     /// Returns whether an attempt runs for the outbox with this life.
     fn has_attempt(&self, life: u128) -> bool;
 }
@@ -31,6 +34,8 @@ pub(crate) struct EffectJob {
     pub(crate) lease: Option<Lease>,
     /// `None` if the actor does not run.
     pub(crate) sender: Option<WeakHeaderRef>,
+    /// The way to that actor, if it has no name.
+    pub(crate) unnamed_sender: Option<Arc<dyn DurableReceiver>>,
     /// The time by the clock of the store, in milliseconds since 1970.
     pub(crate) now: u64,
 }

@@ -1,5 +1,6 @@
 //! [`SharedOutbox`]: an [`Outbox`] that its actor, its courier and their helpers share.
 
+use std::collections::BTreeMap;
 use std::sync::MutexGuard;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -8,6 +9,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::courier::{Courier, CourierActivity, CourierPause};
+use super::items::ItemBatch;
 use super::lane::SendBatch;
 use super::queue::{CATCH_UP_TIME, Outbox};
 use super::receivers::EffectOutcome;
@@ -22,6 +24,9 @@ use crate::storage::{ActorEntries, BatchResult, SaveError, StateStore, StoredSta
 const REPORT_PAUSE: Duration = Duration::from_secs(1);
 /// The shortest pause for which a courier is worth ending and loading again.
 const LONG_PAUSE: Duration = Duration::from_secs(2);
+
+/// The messages in the outbox of a record, whether each is confirmed, and the items of its effects.
+type LoadedOutbox = (Vec<(UnsentMessage, bool)>, Vec<ItemBatch>);
 
 /// The outbox of an actor, with the means to wait for it.
 pub(crate) struct SharedOutbox {
@@ -54,16 +59,15 @@ impl Default for SharedOutbox {
 
 impl SharedOutbox {
     /// Takes the messages of a loaded record. `now` is the time by the clock of the store.
-    pub(crate) fn load(
-        &self,
-        all: Vec<(UnsentMessage, bool)>,
-        now: u64,
-        courier: Option<&Courier>,
-    ) {
+    pub(crate) fn load(&self, (all, batches): LoadedOutbox, now: u64, courier: Option<&Courier>) {
         self.lock().is_unattended = courier.is_some_and(Courier::is_unattended);
-        let mut interrupted = Vec::new();
+        let (mut interrupted, mut last_batches) = (Vec::new(), BTreeMap::new());
+        last_batches.extend(batches.iter().map(|it| (it.effect.number, it.saved_at)));
         for (unsent, is_confirmed) in all {
-            let age = Duration::from_millis(now.saturating_sub(saved_at(unsent.mark.number)));
+            // An effect that has reported items has made progress until then.
+            let since = last_batches.get(&unsent.mark.number).copied();
+            let since = since.unwrap_or(saved_at(unsent.mark.number));
+            let age = Duration::from_millis(now.saturating_sub(since));
             let pause = |first: &UnsentMessage, longest: Duration| {
                 let mut at = self.origin + longest.mul_f64(random_share());
                 if let Some(courier) = courier.filter(|_| age >= CATCH_UP_TIME) {
@@ -78,6 +82,9 @@ impl SharedOutbox {
                 at.saturating_duration_since(self.origin)
             };
             self.lock().load(unsent, is_confirmed, age, pause);
+        }
+        for batch in &batches {
+            self.lock().items.add(batch);
         }
         for to in &interrupted {
             self.lock().note_interrupted(to);
@@ -99,6 +106,24 @@ impl SharedOutbox {
             self.confirm(save);
         }
         Ok(())
+    }
+
+    /// See [`Outbox::add_items`].
+    pub(crate) fn add_items(&self, batch: &ItemBatch) -> bool {
+        let mut outbox = self.lock();
+        let had_problem = outbox.problem().is_some();
+        let is_added = outbox.add_items(self.origin.elapsed(), batch);
+        if had_problem {
+            self.confirmed.notify_one();
+        }
+        is_added
+    }
+
+    /// See [`Outbox::cancel`].
+    pub(crate) fn cancel(&self, name: &str) {
+        self.lock().cancel(self.origin.elapsed(), name);
+        self.confirmed.notify_one();
+        self.changed.notify_one();
     }
 
     /// See [`Outbox::confirm`].
@@ -231,18 +256,16 @@ impl SharedOutbox {
 }
 
 impl ActorEntries {
-    /// Returns the messages in the outbox of a record, and whether each is confirmed.
-    pub(crate) async fn read_outbox(
-        &self,
-        spaces: &Spaces,
-    ) -> Result<Vec<(UnsentMessage, bool)>, SaveError> {
+    pub(crate) async fn read_outbox(&self, spaces: &Spaces) -> Result<LoadedOutbox, SaveError> {
         for space in &spaces.0 {
             if let SpaceKind::Outbox { life, .. } = space.kind {
                 let entries = self.all_below(space.id, &[0xff; 10]).await?;
                 let damaged = || SaveError::Failed("its unsent messages are damaged".to_owned());
-                return UnsentMessage::decode_all(life, &entries).ok_or_else(damaged);
+                let unsent = UnsentMessage::decode_all(life, &entries).ok_or_else(damaged)?;
+                let batches = entries.iter().filter_map(|it| ItemBatch::decode(life, it));
+                return Ok((unsent, batches.collect()));
             }
         }
-        Ok(Vec::new())
+        Ok(LoadedOutbox::default())
     }
 }

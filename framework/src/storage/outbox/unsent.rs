@@ -139,6 +139,14 @@ impl UnsentMessage {
         self.effect.is_none() && self.message.callback().is_some()
     }
 
+    pub(crate) fn reports_items(&self) -> bool {
+        self.effect.is_some() && self.message.callback().is_some()
+    }
+
+    pub(super) fn effect_name(&self) -> Option<&str> {
+        Some(&*self.message.attachment.as_ref()?.effect_name).filter(|it| !it.is_empty())
+    }
+
     /// Gives the receiver and the sender their new names, as for a restore.
     pub(crate) fn readdress(&mut self, names: &BTreeMap<String, String>) {
         let callback = self.message.attachment.as_mut();

@@ -44,6 +44,11 @@ impl EffectNotes {
         self
     }
 
+    /// Returns whether the state that has saved the effect with this number still exists (F7).
+    pub(crate) fn wants(self, number: u64) -> bool {
+        (1..=number).contains(&self.answered_from)
+    }
+
     /// Returns the time from which the clock gives higher sequence numbers than the last one.
     pub(crate) fn end(self) -> Option<u64> {
         (self.last_sequence > 0).then_some(self.last_sequence / SEQUENCES_PER_MILLI + 1)
@@ -52,7 +57,8 @@ impl EffectNotes {
     /// Notes an effect that has got its number, and gives it its sequence number.
     pub(crate) fn add(&mut self, unsent: &mut UnsentMessage, now: ClockReading) {
         let number = unsent.mark.number;
-        if unsent.answer_method().is_some() && !(1..number).contains(&self.answered_from) {
+        let has_method = unsent.answer_method().is_some() || unsent.reports_items();
+        if has_method && !(1..number).contains(&self.answered_from) {
             self.answered_from = number;
         }
         let mut sequence = now.latest.saturating_mul(SEQUENCES_PER_MILLI);
@@ -90,7 +96,7 @@ impl Contents {
         bytes_max: usize,
     ) -> bool {
         let number = effect.mark.number;
-        let is_wanted = (1..=number).contains(&self.extras.effects.answered_from);
+        let is_wanted = self.extras.effects.wants(number);
         let Some(method) = effect.answer_method().filter(|_| is_wanted) else {
             return true;
         };

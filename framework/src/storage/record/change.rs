@@ -33,6 +33,8 @@ pub(crate) enum Change {
     /// Notes that the process has outlived the counted attempt of the reminder with this number.
     Survived(u64),
     Receipt(KeyReceipt, OwnMethod),
+    /// Sets the last key of a table that numbers its own entries.
+    Number(&'static str, u64),
     Entry(EntryChange),
 }
 
@@ -59,6 +61,15 @@ impl Change {
         (changes.iter().enumerate().rev()).find_map(|(at, change)| match change {
             Self::State(state) => Some((at, Some(state))),
             Self::Forget => Some((at, None)),
+            _ => None,
+        })
+    }
+
+    /// Returns the last key of a numbered table after these changes, if they affect it.
+    pub(crate) fn last_number(changes: &[Self], table: &str) -> Option<u64> {
+        changes.iter().rev().find_map(|change| match change {
+            Self::Number(name, last) if *name == table => Some(*last),
+            Self::Forget => Some(0),
             _ => None,
         })
     }
@@ -91,6 +102,7 @@ impl Change {
         match self {
             Self::State(state) => to.state = Some(state),
             Self::Forget => to.forget(),
+            Self::Number(table, last) => to.extras.numbers.set(table, last),
             Self::Entry(_) => unreachable!("a write with entries has a draft"),
             Self::Receipt(receipt, method) => to.extras.receipts.insert(receipt, &method),
             Self::Remind(name, message, DueTime::At(due)) => {

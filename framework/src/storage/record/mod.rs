@@ -8,6 +8,7 @@
 //! attachment   the return address of a message, and the values that go with an answer
 //! risk         whether the attempt of a reminder may take its process down
 //! answers      the answers of effects, and the numbers that a record keeps for its effects
+//! table_numbers the last keys of the tables that number their own entries
 //! facts        the reminders of a record, for operators
 //! saved_trace  the trace of a reminder or a durable message
 //! key_receipts the idempotency keys and replies of calls that may be repeated
@@ -27,8 +28,9 @@ mod repetition;
 pub(crate) mod risk;
 mod saved_trace;
 mod state_end;
+mod table_numbers;
 
-pub(crate) use self::attachment::{Attachment, Callback};
+pub(crate) use self::attachment::Callback;
 pub(crate) use self::change::{Change, DueTime};
 pub(crate) use self::encoding::{PackedInput, owned, put_bytes, put_state};
 pub use self::facts::ReminderFacts;
@@ -41,3 +43,4 @@ pub(crate) use self::packed::{
 };
 pub(crate) use self::repetition::{AttemptAnswer, ReceivedCall, digest};
 pub(crate) use self::risk::Risk;
+pub(crate) use self::table_numbers::TableNumbers;

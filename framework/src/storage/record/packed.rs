@@ -13,6 +13,7 @@
 //! tag 5      see `entries/spaces.rs`                                     the spaces of entries
 //! tag 6      see `entries/tail.rs`                                       the newest entries
 //! tag 7      see `answers.rs`                                            the notes on effects
+//! tag 8      see `table_numbers.rs`                                      the last keys of tables
 //! tag 16     saved_at:u64 end:u64                                       the end of the state
 //! tag 17     number:u64 complement:u64                                  its save in a `FileStore`
 //! tag 32     see `restore_hold.rs`                                      the hold of a restore
@@ -37,6 +38,7 @@ use super::key_receipts::{KeyReceipt, KeyReceipts};
 use super::period::Period;
 use super::repetition::SavedSignature;
 use super::risk::Risk;
+use super::table_numbers::TableNumbers;
 use crate::message::shape;
 use crate::storage::entries::Spaces;
 use crate::storage::{StoredState, time_of};
@@ -50,6 +52,7 @@ const SIGNATURE_TAG: u8 = 4;
 const SPACES_TAG: u8 = 5;
 const TAIL_TAG: u8 = 6;
 const EFFECTS_TAG: u8 = 7;
+const NUMBERS_TAG: u8 = 8;
 
 /// The bytes of a tag and of its length.
 pub(crate) const TAG_BYTES: usize = 5;
@@ -70,6 +73,7 @@ pub(crate) struct Extras {
     pub(crate) receipts: KeyReceipts,
     pub(crate) spaces: Spaces,
     pub(crate) effects: EffectNotes,
+    pub(crate) numbers: TableNumbers,
     /// The encoded tail. An incarnation takes it out, and adds the present one to each write.
     pub(crate) tail: Vec<u8>,
     /// The entries of the store and of later releases, with their tags.
@@ -181,6 +185,7 @@ impl Extras {
             )
             .chain(spaces)
             .chain(self.effects.encode().map(|it| (EFFECTS_TAG, it)))
+            .chain(self.numbers.encode().map(|it| (NUMBERS_TAG, it)))
             .chain(self.unknown.iter().cloned())
         {
             out.push(tag);
@@ -207,6 +212,7 @@ impl Extras {
                     .push(SavedSignature::decode(content)?),
                 (SPACES_TAG, content) => extras.spaces = Spaces::decode(content)?,
                 (EFFECTS_TAG, content) => extras.effects = EffectNotes::decode(content)?,
+                (NUMBERS_TAG, content) => extras.numbers = TableNumbers::decode(content)?,
                 (TAIL_TAG, content) => extras.tail = content.to_vec(),
                 (UNFINISHED_TAG, content) => extras.decode_unfinished(content)?,
                 (tag, content) => extras.unknown.push((tag, content.to_vec())),

@@ -59,6 +59,22 @@ impl StoredTable<'_> {
         Ok(names)
     }
 
+    pub(crate) async fn has_entries(
+        self,
+        entries: &ActorEntries,
+        space: SpaceId,
+    ) -> Result<bool, SaveError> {
+        let mut rest = self.range(Bound::Unbounded, Bound::Unbounded);
+        while let Some(range) = rest {
+            let page;
+            (page, rest) = entries.page(space, RowRange { limit: 1, ..range }).await?;
+            if !page.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     pub(crate) fn encode<V: Storable>(
         self,
         key: &(impl Encode + ?Sized),

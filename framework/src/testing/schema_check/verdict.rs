@@ -162,6 +162,7 @@ impl PresentType {
             "children" => &CHILDREN,
             "table" => &TABLE,
             "effect" => &EFFECT,
+            "workflow" => &WORKFLOW,
             _ => &STATE,
         };
         verdict.compare(old, &self.stored.readers[reader].layout, wording);
@@ -198,6 +199,11 @@ const TABLE: Wording = Wording {
 const EFFECT: Wording = Wording {
     values: "inputs",
     last_resort: "keep the effect and its function, and add one with another name",
+    ..STATE
+};
+const WORKFLOW: Wording = Wording {
+    values: "values of workflows",
+    last_resort: "keep the workflow or the signal, and add one with another name",
     ..STATE
 };
 const CHILDREN: Wording = Wording {
@@ -239,6 +245,10 @@ impl Verdict {
             "effect" => (
                 "its saved effects are stuck",
                 "with its function, until `quorate messages` lists none of them",
+            ),
+            "workflow" => (
+                "the workflows that have saved it stall",
+                "until `quorate workflows` lists none of them",
             ),
             "method" => (
                 "calls from older nodes fail, and its reminders are stuck",

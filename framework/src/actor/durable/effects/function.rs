@@ -3,6 +3,7 @@
 use std::any::TypeId;
 use std::fmt;
 
+use super::item_route::ItemRoute;
 use super::{Effect, EffectAttempt, EffectError, EffectSettings};
 use crate::actor::durable::reminders::ARGUMENT_BYTES_MAX;
 use crate::actor::system::System;
@@ -22,10 +23,11 @@ pub(super) type Inputs = Vec<(EffectAttempt, Body)>;
 type Running = BoxFuture<'static, Result<StoredState, EffectError>>;
 
 /// Decodes the inputs of an attempt, and calls the user's function.
-type Begin = dyn Fn(&System, Inputs) -> Result<Running, EffectError> + Send + Sync;
+type Begin =
+    dyn Fn(&System, Inputs, Option<ItemRoute>) -> Result<Running, EffectError> + Send + Sync;
 
 /// The types of a kind's input and output.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct EffectTypes(TypeId);
 
 /// The function of one kind with its settings, for [`System::add_effect`].
@@ -94,9 +96,10 @@ impl EffectFunction {
     where
         Work: Future<Output = Result<O, EffectError>> + Send + 'static,
     {
-        Self::new(effect, (CONCURRENCY, 1), |mut batch| {
+        Self::new(effect, move |_, mut batch, _| {
             let (attempt, input) = batch.swap_remove(0);
-            function(attempt, input)
+            let work = function.clone()(attempt, input);
+            Ok(Box::pin(async move { answer(work.await?) }))
         })
     }
 
@@ -109,32 +112,43 @@ impl EffectFunction {
     where
         Work: Future<Output = Result<(), EffectError>> + Send + 'static,
     {
-        Self::new(effect, (BATCH_CONCURRENCY, batch_max.max(1)), function)
+        let single = Self::new(effect, move |_, batch, _| {
+            let work = function.clone()(batch);
+            Ok(Box::pin(async move { answer(work.await?) }))
+        });
+        Self {
+            concurrency: effect.settings.concurrency.unwrap_or(BATCH_CONCURRENCY),
+            batch_max: batch_max.max(1),
+            ..single
+        }
     }
 
-    fn new<I: Storable, O: Message, Work>(
+    /// Creates a function that takes one effect at a time. `begin` gets the decoded inputs.
+    pub(super) fn new<I: Storable, O: Message>(
         effect: Effect<I, O>,
-        (concurrency, batch_max): (usize, usize),
-        function: impl FnOnce(Vec<(EffectAttempt, I)>) -> Work + Clone + Send + Sync + 'static,
-    ) -> Self
-    where
-        Work: Future<Output = Result<O, EffectError>> + Send + 'static,
-    {
-        let call = move |system: &System, inputs: Inputs| {
+        begin: impl Fn(
+            &System,
+            Vec<(EffectAttempt, I)>,
+            Option<ItemRoute>,
+        ) -> Result<Running, EffectError>
+        + Send
+        + Sync
+        + 'static,
+    ) -> Self {
+        let call = move |system: &System, inputs: Inputs, route| {
             let mut batch = Vec::new();
             for (attempt, input) in inputs {
                 let input = system.read_saved(|| I::decode_stored(&input));
                 batch.push((attempt, input.map_err(unreadable)?));
             }
-            let work = function.clone()(batch);
-            Ok(Box::pin(async move { answer(work.await?) }) as Running)
+            begin(system, batch, route)
         };
         Self {
             settings: effect.settings,
             types: EffectTypes::of::<I, O>(),
             stored: effect.stored_types(),
-            concurrency: effect.settings.concurrency.unwrap_or(concurrency),
-            batch_max,
+            concurrency: effect.settings.concurrency.unwrap_or(CONCURRENCY),
+            batch_max: 1,
             call: Box::new(call),
         }
     }
@@ -147,7 +161,7 @@ pub(super) fn unreadable(why: impl fmt::Display) -> EffectError {
 }
 
 /// Returns the arguments for the method that takes an output.
-fn answer<O: Message>(output: O) -> Result<StoredState, EffectError> {
+pub(super) fn answer<O: Message>(output: O) -> Result<StoredState, EffectError> {
     let schema = const { &Schema::Arguments(&["answer"], &[<Result<O, GaveUp>>::SCHEMA]) };
     let lost = |why: &dyn fmt::Display| {
         EffectError::permanent(format_args!("it has succeeded, but its output {why}"))

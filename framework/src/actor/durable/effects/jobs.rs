@@ -81,6 +81,14 @@ impl<Job, Slot> Jobs<Job, Slot> {
         jobs.map(|(_, slot)| slot)
     }
 
+    /// Returns the slots of the jobs that begin with this effect.
+    pub(super) fn slots_of_effect(&self, life: u128, number: u64) -> impl Iterator<Item = &Slot> {
+        let jobs = self
+            .known
+            .range((life, number, 0)..=(life, number, u64::MAX));
+        jobs.map(|(_, slot)| slot)
+    }
+
     /// Adds a job that is not known. Returns false if too many wait.
     pub(super) fn add(&mut self, facts: JobFacts, job: Job, slot: Slot) -> bool {
         let (life, waiting) = (facts.id.0, self.first_attempts.len() + self.retries.len());

@@ -4,6 +4,7 @@
 //! saving     an effect as a part of a save
 //! attempt    the arguments and the error of the user's function
 //! function   that function without its types, and its registration
+//! streaming  an effect that passes items to its actor; `item_route` takes them there
 //! runner     runs the attempts of one kind on this node
 //! jobs       decides which of them begin, and keeps their results         (pure)
 //! turns      the queue in which actors take turns                         (pure)
@@ -11,15 +12,17 @@
 //! metrics    the numbers of one kind
 //! ```
 //! The [outbox](crate::storage) keeps the effects, and decides when one is tried again. The rules
-//! F1 to F11 are in `docs/internals/effects.md`.
+//! F1 to F13 are in `docs/internals/effects.md`.
 
 mod attempt;
 mod function;
+mod item_route;
 mod jobs;
 mod metrics;
 mod moving;
 mod runner;
 mod saving;
+mod streaming;
 mod turns;
 
 use std::fmt;
@@ -30,7 +33,8 @@ pub use self::attempt::{EffectAttempt, EffectError};
 pub use self::function::EffectFunction;
 pub use self::moving::MovingEffects;
 pub(crate) use self::runner::EffectRunners;
-pub use self::saving::{AnswerMethod, EffectRun};
+pub use self::saving::{AnswerMethod, EffectRun, UnsavedEffect};
+pub use self::streaming::{Progress, StreamingEffect, StreamingRun};
 use crate::message::schema::Subject;
 use crate::message::{Message, Storable};
 use crate::storage::StoredTypes;

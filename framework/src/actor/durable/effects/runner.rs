@@ -1,16 +1,17 @@
 //! [`EffectRunners`]: runs the attempts of each kind on this node, apart from their couriers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::{poll_fn, ready};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{Instrument as _, Span};
 
 use super::function::{EffectTypes, Inputs, unreadable};
+use super::item_route::ItemRoute;
 use super::jobs::{JobFacts, JobId, Jobs};
 use super::metrics::{AttemptEnd, EffectMetrics};
 use super::{EffectAttempt, EffectError, EffectFunction};
@@ -24,15 +25,19 @@ use crate::runtime::erased::{BoxFuture, erased};
 use crate::runtime::lock::{Mutex, RwLock};
 use crate::runtime::log_limiter::log_limited;
 use crate::storage::{
-    BatchFailure, BatchFault, EffectJob, EffectOutcome, GaveUp, SavedMessage, StoredState,
+    BatchFailure, BatchFault, EffectJob, EffectOutcome, GaveUp, Mark, SavedMessage, StoredState,
     UnsentMessage, saved_at,
 };
+
+const CANCELLED: &str = "its attempt was dropped for a cancellation";
 
 /// The runner of each kind that a system has a function for.
 #[derive(Default)]
 pub(crate) struct EffectRunners {
     kinds: RwLock<BTreeMap<&'static str, Arc<Runner>>>,
     has_ended: watch::Sender<bool>,
+    /// The random numbers of the attempts that may send items now (F12).
+    pub(super) reporting: Mutex<BTreeSet<u64>>,
 }
 
 struct Runner {
@@ -99,6 +104,26 @@ impl EffectRunners {
                 .slots_of(life)
                 .any(|it| it.running_since.is_some())
         })
+    }
+
+    pub(crate) fn is_reporting(&self, attempt: u64) -> bool {
+        self.reporting.lock().contains(&attempt)
+    }
+
+    /// See [`Receivers::drop_attempt`](crate::storage::Receivers::drop_attempt).
+    pub(crate) fn drop_attempt(&self, effect: Mark) {
+        for runner in self.kinds.read().values() {
+            for slot in runner
+                .jobs
+                .lock()
+                .slots_of_effect(effect.life, effect.number)
+            {
+                if slot.outcome.borrow().is_none() {
+                    let failure = BatchFault::Transient.because(CANCELLED);
+                    slot.outcome.send_replace(Some(Err(failure)));
+                }
+            }
+        }
     }
 
     /// Drops all attempts, and the functions, which may keep their system alive.
@@ -180,7 +205,11 @@ impl Runner {
             };
             let span = sole.map_or_else(Span::none, |it| it.effects()[0].message.span("effect"));
             let timer = self.metrics.begin();
-            let result = self.attempt(system, &jobs).instrument(span.clone()).await;
+            let result = tokio::select! {
+                biased;
+                result = self.attempt(system, &jobs).instrument(span.clone()) => result,
+                Some(()) = self.cancelled(sole) => Err(EffectError::transient(CANCELLED)),
+            };
             let (end, answer) = self.judge(result, sole);
             timer.end(end);
             // The method for the answer goes on in the trace of the effect.
@@ -191,6 +220,13 @@ impl Runner {
         }
     }
 
+    /// Completes when the only effect of an attempt is cancelled, which gives its job an outcome.
+    async fn cancelled(&self, sole: Option<&QueuedJob>) -> Option<()> {
+        let job = sole.filter(|it| it.effects()[0].message.attachment.is_some())?;
+        let mut outcome = self.jobs.lock().slot(job.facts().id)?.outcome.subscribe();
+        outcome.wait_for(Option::is_some).await.ok().map(drop)
+    }
+
     /// Runs the function once.
     async fn attempt(
         &self,
@@ -198,17 +234,19 @@ impl Runner {
         jobs: &[(JobFacts, QueuedJob)],
     ) -> Result<StoredState, EffectError> {
         let limit = self.function.settings.timeout;
+        let progress = Arc::new(Notify::new());
         let mut work = pin!(async {
             let inputs = self.inputs(system, jobs)?;
-            (self.function.call)(system, inputs)?.await
+            let route = ItemRoute::of(system, &jobs[0].1.job, &progress);
+            (self.function.call)(system, inputs, route)?.await
         });
-        let caught = poll_fn(|task| panics::poll_caught(work.as_mut(), task));
-        match timeout(limit, caught).await {
-            Ok(Ok(result)) => result,
-            Ok(Err(panic)) => Err(EffectError::transient(format_args!("its function {panic}"))),
-            Err(_) => Err(EffectError::transient(format_args!(
-                "it has not ended within {limit:?}"
-            ))),
+        let silence = async { while timeout(limit, progress.notified()).await.is_ok() {} };
+        tokio::select! {
+            biased;
+            caught = poll_fn(|task| panics::poll_caught(work.as_mut(), task)) => {
+                caught.map_err(|panic| EffectError::transient(format_args!("its function {panic}")))?
+            }
+            () = silence => Err(EffectError::transient(format_args!("it has not ended within {limit:?}"))),
         }
     }
 
@@ -283,7 +321,11 @@ impl QueuedJob {
     /// Notes the start of an attempt. Returns false if the job must not have one now.
     fn begin(&self, slot: &mut JobSlot) -> bool {
         let EffectJob { lease, sender, .. } = &self.job;
-        if slot.outcome.is_closed() || lease.as_ref().is_some_and(|it| !it.is_valid()) {
+        let is_cancelled = slot.outcome.borrow().is_some();
+        if is_cancelled
+            || slot.outcome.is_closed()
+            || lease.as_ref().is_some_and(|it| !it.is_valid())
+        {
             return false;
         }
         // The move waits for a caller at a reply port, who may in turn wait for this effect.

@@ -1,6 +1,5 @@
 //! [`EffectRun`]: one effect with its input, as a part of a save (F1).
 
-use std::any::type_name;
 use std::fmt;
 use std::marker::PhantomData;
 use std::ops::Deref;
@@ -9,15 +8,16 @@ use super::function::EffectTypes;
 use super::{Effect, EffectSettings};
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::durable::Saving;
-use crate::actor::durable::reminders::{ARGUMENT_BYTES_MAX, method_of};
-use crate::actor::request::stored_name;
+use crate::actor::durable::reminders::ARGUMENT_BYTES_MAX;
+use crate::actor::durable::{MethodTaking, Saving};
 use crate::actor::system::System;
+use crate::header::Header;
 use crate::id::random;
 use crate::message::schema::Schema;
 use crate::message::{EncodeError, Message, Storable};
 use crate::storage::{
-    EntryChange, GaveUp, SaveError, SavedEffect, SavedMessage, StoredState, UnsentMessage,
+    AnyValue, Callback, EntryChange, GaveUp, SaveError, SavedEffect, SavedMessage, StoredState,
+    UnsentMessage,
 };
 
 /// The longest idempotency key. Many providers have this limit too.
@@ -28,14 +28,18 @@ const KEY_BYTES_MAX: usize = 255;
 pub struct EffectRun<A, O>(UnsavedEffect, PhantomData<fn(A, O)>);
 
 /// An [`EffectRun`] without its types.
-struct UnsavedEffect {
+#[derive(Debug)]
+pub struct UnsavedEffect {
     settings: EffectSettings,
-    types: EffectTypes,
+    pub(super) types: EffectTypes,
     input: Result<StoredState, EncodeError>,
     output: &'static Schema,
     key: Option<String>,
-    /// The name of the method for the answer, or the path of a function that is no such method.
-    then: Result<&'static str, &'static str>,
+    name: Option<String>,
+    /// The methods for the answer and for the items, or the reasons why they cannot be saved.
+    then: Option<Result<Callback, String>>,
+    items: Option<Result<Callback, String>>,
+    is_undecoded: bool,
 }
 
 /// A method of `A` that takes the answer of an effect with the output `O`. `Form` tells the methods
@@ -71,15 +75,7 @@ impl<I: Storable, O: Message> Effect<I, O> {
         reason = "an input is passed like an argument"
     )]
     pub fn with<A: Actor>(self, input: I) -> EffectRun<A, O> {
-        let effect = UnsavedEffect {
-            settings: self.settings,
-            types: EffectTypes::of::<I, O>(),
-            input: StoredState::try_of(&input),
-            output: O::SCHEMA,
-            key: None,
-            then: Ok(""),
-        };
-        EffectRun(effect, PhantomData)
+        EffectRun(UnsavedEffect::new::<I, O>(self, &input), PhantomData)
     }
 }
 
@@ -101,11 +97,32 @@ impl<A: Actor, O> EffectRun<A, O> {
     /// like a [reminder](Context::remind), and the effect does not. The answer is dropped if the
     /// actor was [forgotten](Context::forget) meanwhile.
     pub fn then<F: AnswerMethod<A, O, Form>, Form>(mut self, _method: F) -> Self {
-        // A function has no other way to tell its name. The save fails if this finds no method.
-        let path = type_name::<F>();
-        let name = stored_name(A::RENAMED, path.rsplit([':', '#']).next().unwrap_or(path));
-        self.0.then = method_of::<A>(name).map(|it| it.name).ok_or(path);
+        self.0.then = Some(Callback::of::<A, F>(self.0.output));
         self
+    }
+
+    /// As [`then`](Self::then), for a method that takes `value` in front of the answer. The value
+    /// has at most 4 KiB, and tells the answers of several effects apart.
+    pub fn then_with<V: Message, F, Form>(mut self, value: V, _method: F) -> Self
+    where
+        F: MethodTaking<A, (V, Result<O, GaveUp>), Form>,
+    {
+        let callback = Callback::of::<A, F>(self.0.output);
+        self.0.then = Some(callback.and_then(move |it| it.passing(&value)));
+        self
+    }
+
+    /// Sets the name, of 1 to 255 bytes, by which the actor can [cancel](Context::cancel_effect)
+    /// this effect. Several effects may have the same name.
+    pub fn named(mut self, name: impl Into<String>) -> Self {
+        self.0.name = Some(name.into());
+        self
+    }
+
+    /// Returns the effect without its types.
+    #[doc(hidden)]
+    pub fn into_unsaved(self) -> UnsavedEffect {
+        self.0
     }
 }
 
@@ -114,6 +131,16 @@ impl<A: Actor> Context<A> {
     /// is confirmed. [`Saving::run`] has the errors.
     pub fn run<O>(&mut self, effect: EffectRun<A, O>) -> Saving<'_, A> {
         Saving::new(self, Vec::new()).run(effect)
+    }
+
+    /// Gives up the effects with this [name](EffectRun::named) that have not ended, as in
+    /// `cx.cancel_effect("answer").stage()`. Their attempts are dropped, and no further item comes.
+    ///
+    /// The method for the answer of each gets a [`GaveUp`] that [is
+    /// cancelled](GaveUp::is_cancelled). A cancellation undoes nothing: an attempt may already have
+    /// done its work, and one that is shared with other effects goes on.
+    pub fn cancel_effect(&mut self, name: &str) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).cancel_effect(name)
     }
 }
 
@@ -124,22 +151,69 @@ impl<A: Actor> Saving<'_, A> {
     /// The write fails, and nothing is saved, if this node has no function for the kind, or for an
     /// input of more than 64 KiB. Effects share the limits of [unsent messages](Self::send).
     pub fn run<O>(self, effect: EffectRun<A, O>) -> Self {
-        let change = effect.0.into_change(self.cx.system());
+        self.run_unsaved(effect.0)
+    }
+
+    /// As [`run`](Self::run), for an effect without its types.
+    #[doc(hidden)]
+    pub fn run_unsaved(self, effect: UnsavedEffect) -> Self {
+        let change = effect.into_change(self.cx.system(), self.cx.header());
         self.with_entry(change)
+    }
+
+    /// Cancels effects in this write, as [`Context::cancel_effect`] does.
+    pub fn cancel_effect(self, name: &str) -> Self {
+        self.with_entry(Ok(EntryChange::CancelEffect(name.to_owned())))
     }
 }
 
 impl UnsavedEffect {
-    fn into_change(self, system: &System) -> Result<EntryChange, SaveError> {
+    pub(super) fn new<I: Storable, O: Message>(kind: Effect<I, O>, input: &I) -> Self {
+        Self {
+            settings: kind.settings,
+            types: EffectTypes::of::<I, O>(),
+            input: StoredState::try_of(input),
+            output: O::SCHEMA,
+            key: None,
+            name: None,
+            then: None,
+            items: None,
+            is_undecoded: false,
+        }
+    }
+
+    pub(super) fn with_items<A, O>(mut self, method: Result<Callback, String>) -> EffectRun<A, O> {
+        self.items = Some(method);
+        EffectRun(self, PhantomData)
+    }
+
+    /// Returns the name of the kind.
+    pub fn kind(&self) -> &'static str {
+        self.settings.name
+    }
+
+    /// Has the answer given to this method of the actor, as an `AnyAnswer` behind `value`. The key
+    /// is used unless the effect has one.
+    #[must_use]
+    pub fn then_undecoded(mut self, method: &str, value: AnyValue, key: String) -> Self {
+        let callback = Callback::new(Ok(method), self.output);
+        let value = Some(value);
+        self.then = Some(callback.map(|it| Callback { value, ..it }));
+        self.key.get_or_insert(key);
+        self.is_undecoded = true;
+        self
+    }
+
+    fn into_change(self, system: &System, actor: &Header) -> Result<EntryChange, SaveError> {
         let name = self.settings.name;
         let refused =
             |why| SaveError::Failed(format!("the effect `{name}` cannot be saved: {why}"));
-        self.into_unsent(system)
+        self.into_unsent(system, actor)
             .map(EntryChange::Send)
             .map_err(refused)
     }
 
-    fn into_unsent(self, system: &System) -> Result<UnsentMessage, String> {
+    fn into_unsent(self, system: &System, actor: &Header) -> Result<UnsentMessage, String> {
         let EffectSettings {
             name, is_ordered, ..
         } = self.settings;
@@ -156,23 +230,29 @@ impl UnsavedEffect {
         if !(1..=KEY_BYTES_MAX).contains(&key.len()) {
             return Err(format!("its key must have 1 to {KEY_BYTES_MAX} bytes"));
         }
-        let then = self.then.map_err(|path| {
-            format!("`{path}` is no message; `then` takes a `pub` method of an actor that is not `local`")
-        })?;
-        // An answer that gives up is saved without the type of the output, and needs a conversion.
-        if !then.is_empty() && self.output.own().layout.has_opaque_part() {
-            return Err(
-                "an answer cannot contain a hand-written `Message`; give its output another type"
-                    .into(),
-            );
+        let mut message = SavedMessage::new(name, arguments).traced();
+        if let Some(name) = self.name {
+            if !(1..=KEY_BYTES_MAX).contains(&name.len()) {
+                return Err(format!("its name must have 1 to {KEY_BYTES_MAX} bytes"));
+            }
+            message.attach().effect_name = name;
+        }
+        if let Some(items) = self.items.transpose()? {
+            let actor = actor.named().map(|it| it.name.clone());
+            message.attach().callback = Some(Callback { actor, ..items });
+        }
+        let then = self.then.transpose()?;
+        let (then, value) = then.map(|it| (it.method, it.value)).unwrap_or_default();
+        if value.is_some() {
+            let attachment = message.attach();
+            (attachment.value, attachment.is_undecoded) = (value, self.is_undecoded);
         }
         let effect = SavedEffect {
             key,
             sequence: 0,
-            then: then.to_owned(),
+            then,
             answer: None,
         };
-        let message = SavedMessage::new(name, arguments).traced();
         Ok(UnsentMessage::of_effect(message, effect, is_ordered))
     }
 }

@@ -172,6 +172,7 @@ impl<'a, M: Method> IntoFuture for OnceCall<'a, M> {
             metrics::call_failed(<M::Actor as Actor>::NAME, M::NAME, error.label());
         };
         Box::pin(async move {
+            sends::check_allowed();
             let mut call = pin!(self.run());
             let result = poll_fn(|task| {
                 let _uncounted = sends::pause();

@@ -23,8 +23,8 @@ use crate::message::{Body, Message, decode_reply, encode};
 use crate::runtime::lock::Mutex;
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::{
-    AttemptAnswer, DurableAttempt, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedAttempt, ReceivedCall,
-    SaveError, SavedMessage,
+    AttemptAnswer, DurableAttempt, IDEMPOTENCY_KEY_BYTES_MAX, ItemBatch, ReceivedAttempt,
+    ReceivedCall, SUPERSEDED, SaveError, SavedMessage,
 };
 
 /// The most messages in the mailbox whose receipts are read ahead.
@@ -96,9 +96,21 @@ impl OnceDelivery {
     ) -> Arc<Self> {
         let reply = reply.filter(|_| !attempt.is_release);
         let address = reply.and_then(|it| ReturnAddress::of(message, it));
+        let attempt = match message.attachment.as_ref().map_or(0, |it| it.attempt) {
+            0 => ReceivedAttempt::Durable(attempt),
+            sender => {
+                let batch = ItemBatch {
+                    effect: attempt.mark(),
+                    index: attempt.previous,
+                    saved_at: 0,
+                    items: Arc::new(message.arguments.clone()),
+                };
+                ReceivedAttempt::Items(batch, sender)
+            }
+        };
         Arc::new(Self {
             return_address: address.map(Box::new),
-            ..Self::of(ReceivedAttempt::Durable(attempt), None, caller)
+            ..Self::of(attempt, None, caller)
         })
     }
 
@@ -139,7 +151,7 @@ impl OnceDelivery {
     fn delivery(&self) -> DeliveryKind {
         match self.attempt {
             ReceivedAttempt::Call(..) => DeliveryKind::Once,
-            ReceivedAttempt::Durable(_) => DeliveryKind::Durable,
+            ReceivedAttempt::Durable(_) | ReceivedAttempt::Items(..) => DeliveryKind::Durable,
         }
     }
 
@@ -293,6 +305,13 @@ async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDelivery>) {
 async fn begin(cx: &mut AnyContext<'_>, call: &OnceDelivery) -> Result<(), AttemptAnswer> {
     if let Some(address) = &call.return_address {
         address.admit(cx).await.map_err(AttemptAnswer::NotSaved)?;
+    }
+    if let ReceivedAttempt::Items(_, sender) = call.attempt
+        && !cx.system().effects().is_reporting(sender)
+    {
+        return Err(AttemptAnswer::NotSaved(SaveError::Failed(
+            SUPERSEDED.to_owned(),
+        )));
     }
     let durable = cx.durable().ok_or(AttemptAnswer::NoStore)?;
     durable.begin_attempt(&call.attempt).await?;

@@ -92,7 +92,7 @@ async fn send_all<A: Actor>(
     sent
 }
 
-fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
+pub(super) fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
     let fault = match &failure {
         // An attempt for a distant holder travels with the search, and gets its failure as a reply.
         Failure::Refused(Refusal::Exited(ExitReason::Error(why))) => {

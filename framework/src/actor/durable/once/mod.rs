@@ -6,6 +6,7 @@
 //! sending          the way of one attempt to its actor
 //! delivery         the actor's side: holds the reply back until the key is saved
 //! return_address   saves the reply of a durable call with its turn
+//! unnamed          the way to an actor outside of a cluster
 //! ```
 //! An attempt is a message of its own kind, with the real message inside. So a node of an older
 //! release refuses it, and does not run the method without its key. Attempts within one process
@@ -16,12 +17,14 @@ mod delivery;
 mod durable;
 mod return_address;
 mod sending;
+mod unnamed;
 
 use std::time::Duration;
 
 pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub(crate) use self::delivery::{OnceDelivery, deliver, expect_attempts};
 pub(crate) use self::durable::DURABLE_ID;
+pub(crate) use self::unnamed::courier_of;
 use crate::actor::request::CallError;
 use crate::message::shape;
 use crate::storage::AttemptAnswer;

@@ -9,8 +9,8 @@ use crate::actor::Actor;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::node_link::{
-    Answer, Encode, MessageHead, ReceivedReply, ReplySender, RequestId, SendError, SentCall,
-    archived,
+    Answer, Encode, Endpoint, MessageHead, ReceivedReply, ReplySender, RequestId, SendError,
+    SentCall, archived,
 };
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, Refusal};
@@ -127,6 +127,36 @@ pub(super) fn send<A: Actor, M: Message>(
                 .map_err(|_| Failure::Lost(CallError::NodeDown))??,
         )
     })
+}
+
+/// Sends an attempt to an actor of this process whose type is not known, and waits for its reply.
+pub(super) async fn send_to_endpoint<M: Message>(
+    system: &System,
+    to: Arc<dyn Endpoint>,
+    (id, attempt): (u64, &M),
+) -> Result<ReceivedReply, Failure> {
+    let head = MessageHead {
+        target: 0,
+        id,
+        shape: M::SHAPE,
+        token: FencingToken::NONE,
+        deadline: None,
+        trace: trace::current(),
+    };
+    let not_encoded = |error| Failure::Lost(CallError::not_encoded(&error));
+    let body = Body::from_buf(archived(|buf| encode(attempt, buf)).map_err(not_encoded)?);
+    let (sender, reply) = oneshot::channel();
+    let caller = LocalCaller(system.clone(), Mutex::new(Some(sender)));
+    let port = RemotePort::new(Arc::new(caller), RequestId(0));
+    (system
+        .clone()
+        .receive(move || to.deliver(&head, &body, Some(port), None)))
+    .map_err(Failure::Refused)?;
+    unpack(
+        reply
+            .await
+            .map_err(|_| Failure::Lost(CallError::NodeDown))??,
+    )
 }
 
 /// Takes the reply out of the answer to an attempt.

@@ -9,7 +9,7 @@ use crate::actor::context::{AnyContext, Context};
 use crate::actor::durable::Saving;
 use crate::message::Storable;
 use crate::storage::sealed::Encode;
-use crate::storage::{EntryChange, TableKey, millis};
+use crate::storage::{Change, EntryChange, TableKey, millis};
 
 impl<A: Actor> Context<A> {
     /// Saves an entry of a [`Table`], in place of one with the same key.
@@ -30,6 +30,25 @@ impl<A: Actor> Context<A> {
         V: Storable,
     {
         Saving::new(self, Vec::new()).put(table, key, value)
+    }
+
+    /// Saves an entry under the next number of its table, which counts from 1. The numbers go on
+    /// when entries are removed, and begin anew after [`forget`](Self::forget).
+    ///
+    /// # Errors
+    /// As for [`put`](Self::put). The write also fails if the table gets new keys by `put` too.
+    ///
+    /// # Cancel safety
+    /// As for [`save`](Self::save).
+    pub fn append<V: Storable>(&mut self, table: Table<u64, V>, value: &V) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).append(table, value)
+    }
+
+    /// Returns the number of the last entry that was [appended](Self::append) to a table, also by
+    /// this turn, or 0.
+    pub fn last_number<V>(&self, table: Table<u64, V>) -> u64 {
+        self.durable_ref()
+            .map_or(0, |it| it.last_number(table.name))
     }
 
     /// Removes the entry with this key, if there is one. Otherwise like [`put`](Self::put).
@@ -57,6 +76,14 @@ impl<A: Actor> Saving<'_, A> {
         }
         let entry = table.stored().encode(key, value, table.kept.map(millis));
         self.with_entry(entry.map(EntryChange::Put))
+    }
+
+    /// Saves an entry under the next number in this write, as [`Context::append`] does.
+    pub fn append<V: Storable>(self, table: Table<u64, V>, value: &V) -> Self {
+        let last = Change::last_number(self.changes(), table.name);
+        let number = last.unwrap_or_else(|| self.cx.last_number(table)) + 1;
+        self.with(Ok(Change::Number(table.name, number)))
+            .put(table, &number, value)
     }
 
     /// Removes an entry in this write, as [`Context::remove`] does.

@@ -1,0 +1,44 @@
+//! The way to an actor of this process that has no name in a cluster, for the items of its effects.
+
+use std::sync::{Arc, Weak};
+
+use super::durable::{DURABLE_ID, explain};
+use super::sending::send_to_endpoint;
+use crate::actor::request::node_link::Endpoint;
+use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::system::System;
+use crate::lease::Lease;
+use crate::runtime::erased::BoxFuture;
+use crate::storage::{BatchResult, Courier, DurableAttempt, DurableReceiver};
+
+struct UnnamedActor(System, Weak<dyn Endpoint>);
+
+/// Creates the courier of an actor that runs.
+pub(crate) fn courier_of(system: &System, actor: Arc<dyn Endpoint>) -> Courier {
+    let (header, actor) = (actor.to_header(), Arc::downgrade(&{ actor }));
+    let unnamed = || Arc::new(UnnamedActor(system.clone(), actor)) as _;
+    let unnamed = header.named().is_none().then(unnamed);
+    Courier::attended(Arc::new(system.clone()), &header, unnamed)
+}
+
+impl DurableReceiver for UnnamedActor {
+    fn deliver<'a>(
+        &'a self,
+        attempts: &'a [DurableAttempt],
+        _: Option<&'a Lease>,
+    ) -> BoxFuture<'a, BatchResult> {
+        Box::pin(async move {
+            for (confirmed, attempt) in attempts.iter().enumerate() {
+                let answer = match self.1.upgrade() {
+                    Some(actor) => send_to_endpoint(&self.0, actor, (DURABLE_ID, attempt)).await,
+                    None => Err(Failure::Refused(Refusal::Gone)),
+                };
+                match answer {
+                    Ok(_) | Err(Failure::Lost(CallError::AlreadyHandled)) => {}
+                    Err(failure) => return (confirmed, Some(explain(failure, "its actor"))),
+                }
+            }
+            (attempts.len(), None)
+        })
+    }
+}

@@ -1,0 +1,75 @@
+//! The functions by which a host runs workflows on an ordinary actor.
+
+use tracing::Span;
+
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::system::System;
+use crate::actor::turn::sends;
+use crate::message::Storable;
+use crate::message::schema::{Schema, Subject};
+use crate::storage::{AnyValue, StoredTypes, Storing};
+use crate::trace::{self, TraceParent};
+
+/// The place of a span in its trace, in a form that an actor can save.
+#[quorate::message]
+#[derive(Clone, Debug)]
+pub struct SavedTrace {
+    trace: u128,
+    span: u64,
+    flags: u8,
+    state: Option<String>,
+}
+
+impl SavedTrace {
+    /// Returns the place of the current span, if that is in a trace.
+    pub fn current() -> Option<Self> {
+        let TraceParent { trace, span, flags } = trace::current()?;
+        let state = trace::current_state().map(String::from);
+        Some(Self {
+            trace,
+            span,
+            flags,
+            state,
+        })
+    }
+
+    /// Returns a new span below the saved one.
+    pub fn span(&self, actor: &str, method: &str) -> Span {
+        let Self {
+            trace, span, flags, ..
+        } = *self;
+        let parent = TraceParent { trace, span, flags };
+        trace::message_span(actor, method, parent, self.state.as_deref())
+    }
+}
+
+/// Returns the types of one part of a workflow, such as `orders.input`, for its schema file.
+pub fn workflow_types(part: &str, schema: &'static Schema) -> StoredTypes {
+    StoredTypes::new(Subject::new("workflow", part), &[schema])
+}
+
+/// Reads a value that any version of the program has saved for a part of a workflow.
+///
+/// # Errors
+/// The reason why this type cannot read it.
+pub fn read_any<T: Storable>(system: &System, value: &AnyValue, part: &str) -> Result<T, String> {
+    let types = || workflow_types(part, T::STORED_SCHEMA).in_system(system);
+    let body = value.convert(&T::STORED_SCHEMA.own().text, &types);
+    let body = body.map_err(|it| it.to_string())?;
+    system
+        .read_saved(|| T::decode_stored(&body))
+        .map_err(|it| it.to_string())
+}
+
+/// See [`RowStore::allow_calls`](super::RowStore::allow_calls).
+pub fn allow_calls<A: Actor>(cx: &Context<A>) -> Storing<()> {
+    let ready = || Box::pin(std::future::ready(Ok(()))) as _;
+    cx.durable_ref()
+        .map_or_else(ready, |it| it.record().allow_calls())
+}
+
+/// Runs code of the present actor in which each call and each cast panics before it is sent.
+pub fn without_requests<R>(code: impl FnOnce() -> R) -> R {
+    sends::forbidden(code)
+}

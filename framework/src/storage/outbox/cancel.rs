@@ -1,0 +1,44 @@
+//! Ends the effects that their actor cancels, while the courier runs (F13). Pure code.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::gave_up::GaveUp;
+use super::queue::{Outbox, OutboxEntry};
+use super::unsent::UnsentMessage;
+
+impl Outbox {
+    /// Gives up the effects with this name. The courier must then drop their attempts.
+    pub(super) fn cancel(&mut self, now: Duration, name: &str) {
+        let is_named = |it: &UnsentMessage| it.effect_name() == Some(name);
+        let mut ended = Vec::new();
+        self.lanes.retain(|to, lane| {
+            if !lane.waiting.iter().any(|it| is_named(it)) {
+                return true;
+            }
+            let (named, others): (VecDeque<_>, _) =
+                lane.waiting.drain(..).partition(|it| is_named(it));
+            lane.waiting = others;
+            self.cancelled.extend(named.iter().map(|it| it.mark));
+            ended.extend(named.into_iter().map(|it| (it, true)));
+            self.problems.remove(to);
+            self.suspects.remove(to);
+            if !lane.waiting.is_empty() {
+                return true;
+            }
+            // A lane with a batch under way ends with its result.
+            self.due.extract_if(.., |(_, it)| it == to).count() == 0
+        });
+        self.unconfirmed.retain(|(_, entry)| match entry {
+            OutboxEntry::Message(unsent) if is_named(unsent) => {
+                ended.push((unsent.clone(), false));
+                false
+            }
+            _ => true,
+        });
+        for (unsent, may_have_happened) in ended {
+            let answer = GaveUp::answer_for(&unsent, GaveUp::CANCELLED, may_have_happened);
+            self.end(now, answer.as_ref(), unsent);
+        }
+    }
+}
