@@ -235,6 +235,10 @@ pub mod store;
 mod terminal;
 #[cfg(feature = "test-util")]
 pub mod testing;
+#[cfg(feature = "workflows")]
+mod workflow;
+#[cfg(feature = "workflows")]
+pub mod workflows;
 
 pub use config::Config;
 pub use groups::{Group, GroupEvent, GroupEvents, GroupName};

@@ -259,6 +259,22 @@ pub enum Mutation {
     HidesRestore,
     /// A base serves the moments at which it was still being read (breaks H6).
     TrustsBaseEarly,
+    /// A workflow goes on although its function no longer reaches a saved step (breaks Y2).
+    MissesLostSteps,
+    /// Of the steps that have ended, the one that began first is ready (breaks Y3).
+    RacesByBeginning,
+    /// All effects of a workflow have the same key (breaks Y5).
+    KeyLacksStep,
+    /// A signal stays for the next wait although one has taken it (breaks Y6).
+    WaitLeavesSignal,
+    /// A step that the function has dropped is not undone (breaks Y7).
+    KeepsDroppedSteps,
+    /// Compensations run in the order of their steps (breaks Y8).
+    UndoesForwards,
+    /// A workflow is cancelled although it has committed (breaks Y9).
+    CancelsAfterCommit,
+    /// `changed` is also true for a workflow that earlier code has taken further (breaks Y11).
+    TakesEachChange,
 }
 
 impl Mutation {

@@ -18,9 +18,9 @@ pub(super) fn right_of(actor: &str, method: &str) -> Right {
         ("Directory", "members" | "locate" | "votes")
         | (
             "Inspector",
-            "keys" | "state" | "request_state" | "unsent" | "drain" | "force_drain" | "hand_off"
-            | "retire" | "move_records" | "change_regions" | "set_scope" | "act_on_key"
-            | "unrevoke",
+            "keys" | "state" | "request_state" | "unsent" | "workflows" | "drain" | "force_drain"
+            | "hand_off" | "retire" | "move_records" | "change_regions" | "set_scope"
+            | "act_on_key" | "unrevoke",
         ) => Right::Locate,
         ("DiskReporter", "problems")
         | ("Inspector", "status" | "moves" | "plan" | "metrics" | "records") => Right::View,

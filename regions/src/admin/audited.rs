@@ -7,6 +7,7 @@ use super::move_records::MoveProgress;
 use super::node::{AdminReply, FORBIDDEN};
 use super::regions::{ChangeOrder, ChangeProgress, ChangeStage};
 use super::state::StateRequest;
+use super::workflows::WorkflowRequest;
 use crate::access::{AuditEntry, AuditResult, AuditedAction, Principal, Right};
 use crate::formation::RegionGoal;
 use crate::hosting::UnsentRequest;
@@ -125,6 +126,19 @@ impl AuditedCommand {
                 Right::Change,
                 action.key(key).detail(&format!("drop {numbers:?}")),
             ),
+        }
+    }
+
+    pub(super) fn workflows(name: &str, request: &WorkflowRequest) -> Self {
+        let action = AuditedAction::new("workflows", name);
+        match request {
+            WorkflowRequest::List { .. } => Self::new(Right::Read, action.repeating()),
+            WorkflowRequest::History { id, .. } => {
+                Self::new(Right::Read, action.key(&**id).repeating())
+            }
+            WorkflowRequest::Cancel { id } => {
+                Self::new(Right::Change, action.key(&**id).detail("cancel"))
+            }
         }
     }
 

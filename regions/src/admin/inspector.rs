@@ -11,6 +11,7 @@ use crate::sharding::KeyAction;
 use super::audited::AuditedCommand;
 use super::node::{AdminNode, AdminReply, json, metrics};
 use super::state::StateRequest;
+use super::workflows::WorkflowRequest;
 
 /// The name under which each node registers its inspector, in the system of the application.
 pub(crate) static INSPECTOR: Name<Inspector> = Name::new("quorate.inspector");
@@ -251,6 +252,18 @@ impl Inspector {
             reply,
             |node| async move { node.unrevoke(&name).await },
         );
+    }
+
+    pub(crate) fn workflows(
+        &mut self,
+        name: String,
+        request: WorkflowRequest,
+        reply: ReplyPort<AdminReply>,
+    ) {
+        let command = AuditedCommand::workflows(&name, &request);
+        self.carry_out(command, reply, |node| async move {
+            node.workflows(&name, request).await
+        });
     }
 
     /// As [`answer`](Self::answer), for a command that the audit log records.

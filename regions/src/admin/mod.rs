@@ -4,6 +4,7 @@
 //! - `names`: finds the name that an operator has typed.
 //! - `records`: amounts, disks and keys; `move_records` moves a name to another store.
 //! - `state`: the saved state, the tables and the unsent messages of one actor.
+//! - `workflows`: lists workflows, and shows or cancels one.
 //! - `backup`: passes the requests of the commands `backup` and `restore` on.
 //! - `regions`: adds and removes regions; `scopes` changes the scope of a name, by `scope_plan`.
 //! - `revocations`: ends a revocation that only absent nodes hold.
@@ -37,6 +38,7 @@ mod state;
 mod survey;
 mod tls;
 mod tree;
+mod workflows;
 
 pub(crate) use self::gauges::update as update_metrics;
 #[cfg(feature = "cli")]
@@ -56,3 +58,5 @@ pub(crate) use self::regions::{ChangeOrder, ChangeProgress, ChangeStage};
 pub(crate) use self::server::serve;
 #[cfg(feature = "cli")]
 pub(crate) use self::state::{JsonRecord, StateRequest};
+#[cfg(feature = "cli")]
+pub(crate) use self::workflows::{JsonEvent, JsonWorkflow, WorkflowRequest};

@@ -74,6 +74,8 @@ pub(crate) struct NodeParts {
     pub(crate) fail_over_max: Duration,
     /// The records of keyed actors and cluster supervisors.
     pub(crate) names: Vec<NamedRecords>,
+    #[cfg(feature = "workflows")]
+    pub(crate) workflows: Vec<crate::sharding::KeyedActors<crate::workflow::WorkflowActor>>,
     pub(crate) keeps_records: bool,
     pub(crate) backups: NodeBackups,
     pub(crate) access: WatchedAccess,

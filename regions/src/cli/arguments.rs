@@ -126,6 +126,8 @@ pub(super) enum Question {
     },
     /// List the durable messages that have not arrived, and retry or drop them
     Messages(super::messages::MessageChoice),
+    /// List the workflows of a kind that have not ended, or show or cancel one
+    Workflows(super::workflows::WorkflowChoice),
     /// Drop a durable message that does not arrive; its running sender is stopped for that
     #[command(allow_missing_positional = true)]
     DropMessage {

@@ -15,7 +15,7 @@ use super::{Exit, disks, keys, move_records, nodes, records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
     AdminReply, ChangeOrder, ChangeProgress, FORBIDDEN, INSPECTOR, Inspector, JsonRecords,
-    NOT_FOUND, StateRequest, drain, more_helpful, no_answer,
+    NOT_FOUND, StateRequest, WorkflowRequest, drain, more_helpful, no_answer,
 };
 use crate::certificates::near_end;
 use crate::hosting::UnsentRequest;
@@ -135,6 +135,22 @@ async fn answer(
             }
         }
         Question::Messages(choice) => messages(client, region, printer, &choice).await?,
+        Question::Workflows(choice) => {
+            let first = any_inspector(client, region).await?;
+            let name = &choice.name;
+            let ask = |request: WorkflowRequest| {
+                let question = move |node: ActorRef<Inspector>| {
+                    let request = request.clone();
+                    async move {
+                        node.workflows(name.clone(), request)
+                            .timeout(SLOW_ANSWER_TIMEOUT)
+                            .await
+                    }
+                };
+                ask_about_name(client, first.clone(), question).boxed()
+            };
+            choice.run(printer, &ask).await?
+        }
         Question::DropMessage { name, key, number } => {
             let request = StateRequest::DropMessage(number);
             let dropped = request_state(client, region, (&name, key.as_deref()), request);
@@ -432,7 +448,7 @@ fn text(answer: Result<AdminReply, CallError>) -> Result<String, String> {
     answer.map_err(|(_, reason)| reason)
 }
 
-fn read<T: DeserializeOwned>(json: &str) -> Result<T, String> {
+pub(super) fn read<T: DeserializeOwned>(json: &str) -> Result<T, String> {
     serde_json::from_str(json).map_err(|error| {
         format!("the node has another release, and its answer cannot be read: {error}")
     })

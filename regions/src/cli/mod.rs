@@ -12,6 +12,7 @@
 //! - `nodes`: asks each member about itself.
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
 //! - `keys`: the commands that act on one key; `messages` acts on many unsent messages.
+//! - `workflows`: lists workflows, and shows or cancels one.
 //! - `regions`: follows the addition and the removal of regions.
 //! - `backup`: takes, checks, exports and restores backups; `archive` keeps every save.
 
@@ -31,6 +32,7 @@ mod nodes;
 mod records;
 mod regions;
 mod rights;
+mod workflows;
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};

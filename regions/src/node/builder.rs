@@ -53,7 +53,7 @@ pub struct ClusterBuilder {
     older: OlderArguments,
     indexes: ProgramIndexes,
     schemas: Option<String>,
-    types: ProgramTypes,
+    pub(super) types: ProgramTypes,
 }
 
 impl ClusterBuilder {
@@ -389,6 +389,8 @@ impl ClusterBuilder {
             typed.insert(name, make(&mut registrar)?);
         }
         node.names = registrar.records;
+        #[cfg(all(feature = "admin", feature = "workflows"))]
+        (node.workflows).extend(typed.values().filter_map(|it| it.downcast_ref().cloned()));
         let (mut singletons, mut resources) = (registrar.resources, BTreeMap::new());
         for singleton in &mut singletons {
             singleton.config.overrun = options.overrun.unwrap_or(singleton.config.overrun);

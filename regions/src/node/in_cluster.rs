@@ -9,6 +9,8 @@ use quorate::{Actor, ActorRef, Addressable, ChildSpec, Context, Name, System};
 
 use crate::groups::{Group, GroupName, NodeGroups};
 use crate::sharding::{ClusterSupervisor, KeyedActors, Places, RefNames, failing};
+#[cfg(feature = "workflows")]
+use crate::workflow::{Workflow, Workflows};
 
 /// The ref to a singleton, and for a regional one also the ref to each region's instance.
 pub(super) type SingletonRefs<A> = Arc<Places<Arc<ActorRef<A>>>>;
@@ -136,6 +138,16 @@ pub trait InCluster: sealed::HasSystem {
         let groups = NodeNames::of(self.own_system()).map(|it| Arc::clone(&it.groups));
         Group::new(name, groups, self.own_system())
     }
+
+    /// Returns the [workflows](crate::workflows) of a kind. If it is not registered, each of their
+    /// requests fails.
+    #[cfg(feature = "workflows")]
+    fn workflows<I: Storable, O: Storable, E: Storable>(
+        &self,
+        kind: Workflow<I, O, E>,
+    ) -> Workflows<I, O, E> {
+        Workflows::new(kind, self.keyed(kind.name()))
+    }
 }
 
 impl InCluster for System {}
@@ -186,6 +198,13 @@ mod sealed {
     }
 
     impl<A: Actor> HasSystem for Context<A> {
+        fn own_system(&self) -> &System {
+            self.system()
+        }
+    }
+
+    #[cfg(feature = "workflows")]
+    impl HasSystem for crate::workflow::Steps {
         fn own_system(&self) -> &System {
             self.system()
         }

@@ -4,7 +4,7 @@
 //!   reasons why a node cannot join, and `main_error` prints the errors of `main`.
 //! - `registrar`: makes the singletons and shards of the registered names; `in_cluster` gives
 //!   actors their refs, and `locator` finds those of other regions.
-//! - `send_by_name`: durable sends to those names.
+//! - `send_by_name`: durable sends to those names; `workflows` adds workflows to them.
 //! - `program_types`: the registered types, for the schema check; `indexes` has the indexes.
 //! - `runtime`: the threads, systems and tasks of a node; `connections` configures its sessions.
 //! - `client`, `explorer`: a program outside of the cluster; `lookup` finds actors on a given node.
@@ -35,6 +35,8 @@ mod program_types;
 mod registrar;
 mod runtime;
 mod send_by_name;
+#[cfg(feature = "workflows")]
+mod workflows;
 
 pub use builder::ClusterBuilder;
 pub use client::Client;

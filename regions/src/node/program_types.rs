@@ -26,7 +26,11 @@ impl ProgramTypes {
     pub(super) fn add_name<A: Actor>(&mut self, name: String) {
         #[cfg(feature = "test-util")]
         self.0.push(Box::new(move |check, _| {
-            check.name::<A>(&name).actor::<A>()
+            match check.name::<A>(&name) {
+                // The types of this crate's own actors are not the program's to keep.
+                check if A::NAME.starts_with("quorate-regions::") => check,
+                check => check.actor::<A>(),
+            }
         }));
     }
 

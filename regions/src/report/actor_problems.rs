@@ -19,6 +19,10 @@ pub(crate) const FAILURES_MIN: u32 = 5;
 const FAILURE_LASTS: Duration = Duration::from_mins(1);
 /// The words for a reminder that has the answer of an effect.
 pub(super) const ANSWER: &str = "the answer of an effect";
+/// The beginnings of the names by which the reminder of a workflow reports a problem. The reason
+/// or the step follows.
+pub(crate) const STALLED_WORKFLOW: &str = "quorate.workflow.stalled: ";
+pub(crate) const OVERDUE_CALL: &str = "quorate.workflow.overdue: ";
 /// The most keys that a table remembers for one kind of problem.
 const KEYS_MAX: usize = 64;
 
@@ -50,6 +54,10 @@ pub(crate) enum ActorProblem {
     EntriesFail,
     /// A durable message does not reach its receiver, or is refused there.
     Undelivered,
+    /// A workflow cannot go on. The detail is the reason.
+    WorkflowStalled,
+    /// A call of a workflow has had no reply for a minute. The detail is its step.
+    CallOverdue,
     /// The function of an index fails for the state of the key.
     IndexFails,
     /// The indexes do not show a confirmed save. The detail is the lag in seconds.
@@ -83,6 +91,8 @@ impl ActorProblem {
             Self::Crashes => "crashes",
             Self::EntriesFail => "entries_fail",
             Self::Undelivered => "undelivered",
+            Self::WorkflowStalled => "workflow_stalled",
+            Self::CallOverdue => "call_overdue",
             Self::IndexFails => "index_fails",
             Self::IndexLags => "index_lags",
             Self::IndexFills => "index_fills",
@@ -149,6 +159,13 @@ impl ProblemTable {
         for kind in [ReminderCrashes, ReminderFails, ReminderUnreadable] {
             let found = reminders.iter().find(|it| problem_of(it) == Some(kind));
             self.set(kind, key, found.map(phrase));
+        }
+        for (kind, start) in [
+            (ActorProblem::WorkflowStalled, STALLED_WORKFLOW),
+            (ActorProblem::CallOverdue, OVERDUE_CALL),
+        ] {
+            let detail = reminders.iter().find_map(|it| it.name.strip_prefix(start));
+            self.set(kind, key, detail.map(str::to_owned));
         }
         self.note_answers(now, key, reminders);
         let next = reminders.iter().min_by_key(|it| it.due);

@@ -128,6 +128,13 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
             "{actor} keeps a message until you mend its receiver or use `quorate drop-message`: {}",
             printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
         ),
+        ActorProblem::WorkflowStalled => format!(
+            "the workflow {key:?}{others} of {name} has stalled, and goes on once you mend the cause; see `quorate workflows`: {}",
+            printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
+        ),
+        ActorProblem::CallOverdue => format!(
+            "the workflow {key:?}{others} of {name} has waited for more than a minute for the reply to its step {detail:?}; `quorate workflows` shows the receiver, and `quorate messages` the call or the reply that is stuck"
+        ),
         ActorProblem::IndexFails => format!(
             "{actor} is missing from an index, which is incomplete until you mend its function or the state: {detail}"
         ),
@@ -231,6 +238,8 @@ mod tests {
             P::EntriesFail,
             P::Undelivered,
             P::IndexFails,
+            P::WorkflowStalled,
+            P::CallOverdue,
         ];
         let reminders = [
             P::ReminderCrashes,

@@ -24,10 +24,11 @@ pub struct ReminderFacts {
 }
 
 impl ReminderFacts {
-    /// Returns whether Quorate has set the reminder: for the answer of an effect, or for entries
-    /// that expire.
+    /// Returns whether Quorate has set the reminder: for the answer of an effect, for entries that
+    /// expire, or for a workflow.
     pub fn is_built_in(&self) -> bool {
-        self.is_answer() || self.name.starts_with("quorate.expiry.")
+        let starts = ["quorate.expiry.", "quorate.workflow."];
+        self.is_answer() || starts.iter().any(|it| self.name.starts_with(it))
     }
 
     /// Returns whether the reminder has the answer of an effect.

@@ -64,6 +64,8 @@ impl Admin {
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
+            #[cfg(feature = "workflows")]
+            workflows: node.workflows.clone(),
             keeps_records: config.keeps_records(),
             backups: crate::backup::node::NodeBackups::new(config, resources, node.journal.clone()),
             access: node.access.clone(),

@@ -90,6 +90,8 @@ pub(crate) struct NodeRuntime {
     pub(crate) stores: Arc<Stores>,
     /// The names of keyed actors and cluster supervisors that the program has registered.
     pub(super) names: Vec<NamedRecords>,
+    #[cfg(all(feature = "admin", feature = "workflows"))]
+    pub(super) workflows: Vec<crate::sharding::KeyedActors<crate::workflow::WorkflowActor>>,
     pub(crate) replica: OwnReplica,
     disk: Arc<OwnDisk>,
     access: WatchedAccess,
@@ -293,6 +295,8 @@ impl NodeRuntime {
             access,
             stores: Arc::new(Stores::new(config, records).map_err(JoinError::Postgres)?),
             names: Vec::new(),
+            #[cfg(all(feature = "admin", feature = "workflows"))]
+            workflows: Vec::new(),
             controller_failed,
             controller: inputs_sender,
             rejection: watch::Sender::default(),

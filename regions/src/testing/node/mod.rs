@@ -105,6 +105,16 @@ impl TestNode {
         self.cluster().keyed(name)
     }
 
+    /// Calls [`Cluster::workflows`] on this node.
+    #[cfg(feature = "workflows")]
+    #[track_caller]
+    pub fn workflows<I: Storable, O: Storable, E: Storable>(
+        &self,
+        kind: crate::workflows::Workflow<I, O, E>,
+    ) -> crate::workflows::Workflows<I, O, E> {
+        self.cluster().workflows(kind)
+    }
+
     /// Calls [`Cluster::supervisor`] on this node.
     #[track_caller]
     pub fn supervisor<A: Actor, T: Storable>(

@@ -1,0 +1,76 @@
+//! Registers workflows with a node, and finds them again (feature `workflows`).
+
+use std::sync::Arc;
+
+use quorate::Name;
+use quorate::message::Storable;
+
+use super::{Client, Cluster, ClusterBuilder, InCluster};
+use crate::workflow::{OPEN, Steps, Summary, Workflow, WorkflowActor, WorkflowCode, Workflows};
+
+impl ClusterBuilder {
+    /// Adds a kind of [workflows](crate::workflows) with its function. [`Cluster::workflows`] returns
+    /// them. The node must also register each actor that the function calls, and each effect.
+    pub fn workflow<I: Storable, O: Storable, E: Storable>(
+        self,
+        workflow: Workflow<I, O, E>,
+        function: impl AsyncFn(Steps, I) -> Result<O, E> + Send + Sync + 'static,
+    ) -> Self {
+        let builder = self.with_types_of(workflow);
+        builder.add_workflow(workflow.name(), workflow.code(function))
+    }
+
+    /// Adds a kind of workflows that run on other nodes only. A node needs this to start them, and
+    /// also if it runs an actor that they call, for the replies.
+    pub fn follow_workflow<I: Storable, O: Storable, E: Storable>(
+        self,
+        workflow: Workflow<I, O, E>,
+    ) -> Self {
+        self.with_types_of(workflow).follow_keyed(workflow.name())
+    }
+
+    fn with_types_of<I: Storable, O: Storable, E: Storable>(
+        mut self,
+        workflow: Workflow<I, O, E>,
+    ) -> Self {
+        (workflow.stored_types().into_iter()).for_each(|it| self.types.add_stored(it));
+        self
+    }
+
+    fn add_workflow(self, name: Name<WorkflowActor>, code: WorkflowCode) -> Self {
+        let code = Arc::new(code);
+        let builder = self.keyed(name, move |_| WorkflowActor::spec(Arc::clone(&code)));
+        builder.index(name, OPEN, Summary::row)
+    }
+}
+
+impl Cluster {
+    /// Returns the workflows of a kind.
+    ///
+    /// # Panics
+    ///
+    /// If the kind is not registered.
+    #[track_caller]
+    pub fn workflows<I: Storable, O: Storable, E: Storable>(
+        &self,
+        kind: Workflow<I, O, E>,
+    ) -> Workflows<I, O, E> {
+        Workflows::new(kind, self.keyed(kind.name()))
+    }
+}
+
+impl Client {
+    /// Returns the workflows of a kind.
+    ///
+    /// # Panics
+    ///
+    /// As [`keyed`](Self::keyed) does.
+    pub fn workflows<I: Storable, O: Storable, E: Storable>(
+        &self,
+        kind: Workflow<I, O, E>,
+    ) -> Workflows<I, O, E> {
+        Workflows::new(kind, self.keyed(kind.name()))
+    }
+}
+
+impl InCluster for Steps {}

@@ -1,0 +1,264 @@
+//! Runs the function of a workflow, and then its compensations, as far as the history lets them go.
+//! The result is the [`WritePlan`] for one write, or the reason for a stall (Y1, Y8, Y10).
+//!
+//! No future outlives a run, and a run waits for nothing.
+
+use std::any::Any;
+use std::cell::RefCell;
+use std::mem::take;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::pin;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{self, Poll, Wake, Waker};
+
+use futures_util::FutureExt as _;
+use quorate::System;
+use quorate::host::without_requests;
+
+use super::history::{Entry, HistoryEvent, RefusedStep, Stage, StepKind};
+use super::replay::{ALL_STEPS_MAX, Replay, StepWork};
+use super::step::{LocalTask, Run};
+use super::{Steps, WorkflowCode};
+use crate::mutations::Mutation;
+
+/// The most polls of one run. Only a future that keeps waking itself needs more.
+const POLLS_MAX: usize = 100 * ALL_STEPS_MAX;
+/// The most open steps that a summary names.
+const OPEN_STEPS_MAX: usize = 8;
+const NO_STEP: &str = "its function awaits something that is no step";
+const NO_TOKIO: &str =
+    "its function uses a timer, a socket or a task of tokio; use `w.sleep`, or an effect";
+
+/// All that follows from an event, beside the new entries of the history.
+pub(super) struct WritePlan {
+    /// The calls, messages and effects to save, with the names of their steps.
+    pub(super) work: Vec<(String, StepWork)>,
+    pub(super) stage: Stage,
+    pub(super) is_committed: bool,
+    pub(super) open_steps: Vec<String>,
+    /// The time of the first sleep or timeout.
+    pub(super) due: Option<u64>,
+    /// The oldest call without a reply, and the time of its beginning.
+    pub(super) oldest_call: Option<(String, u64)>,
+}
+
+/// The facts about a workflow that a run needs beside its history.
+pub(super) struct RunInput<'a> {
+    pub(super) code: &'a WorkflowCode,
+    pub(super) system: &'a System,
+    pub(super) id: &'a str,
+    pub(super) now: u64,
+    pub(super) refused: &'a [RefusedStep],
+    /// Whether the refused steps are made again.
+    pub(super) repeats: bool,
+}
+
+/// The futures of one run.
+#[derive(Default)]
+struct Futures {
+    function: Option<LocalTask<Result<HistoryEvent, String>>>,
+    /// The last event, once the function has returned or is cancelled.
+    end: Option<HistoryEvent>,
+    compensations: Vec<LocalTask>,
+}
+
+#[derive(Default)]
+struct Woken(AtomicBool);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        // Relaxed: only the thread of the run wakes it.
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Replays a history, and adds the new entries to it. After an error those must be dropped.
+pub(super) fn plan(input: &RunInput<'_>, history: &mut Vec<Entry>) -> Result<WritePlan, String> {
+    let run = Rc::new(Run {
+        system: input.system.clone(),
+        workflow: input.code.settings.name,
+        signals: input.code.settings.signal_names(),
+        id: input.id.to_owned(),
+        replay: RefCell::new(Replay::new(take(history), input.refused, input.now)),
+        tasks: RefCell::default(),
+    });
+    let mut futures = Futures::default();
+    let end = isolated(|| futures.drive(&run, input.code));
+    // The tasks have the run, which would otherwise never be freed.
+    let tasks = take(&mut *run.tasks.borrow_mut());
+    run.tasks.borrow_mut().is_over = true;
+    drop(catch_unwind(AssertUnwindSafe(|| drop((futures, tasks)))));
+    let mut replay = run.replay.take();
+    let plan = end.and_then(|end| conclude(&mut replay, end, input.repeats));
+    *history = replay.history;
+    plan
+}
+
+/// Runs the user's code apart from all that no history has: other actors, and the node's runtime.
+fn isolated<T>(code: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+    // This runtime has neither timers nor sockets, so their use panics. It never runs its tasks.
+    let runtime = tokio::runtime::Builder::new_current_thread().build();
+    let runtime = runtime.map_err(|error| error.to_string())?;
+    let result = catch_unwind(AssertUnwindSafe(|| {
+        let _entered = runtime.enter();
+        // `tokio::select!` polls no branch once the budget of the actor's task is used up.
+        let code = pin!(tokio::task::unconstrained(async { without_requests(code) }));
+        code.now_or_never().expect("the code awaits nothing")
+    }));
+    let has_spawned = runtime.metrics().num_alive_tasks() > 0;
+    runtime.shutdown_background();
+    match result {
+        _ if has_spawned => Err(NO_TOKIO.to_owned()),
+        Ok(result) => result,
+        Err(panic) => Err(words_for(&*panic)),
+    }
+}
+
+fn words_for(panic: &(dyn Any + Send)) -> String {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    match text.or_else(|| panic.downcast_ref::<&str>().copied()) {
+        Some(text) if text.starts_with("A Tokio 1.x context") => NO_TOKIO.to_owned(),
+        text => format!("its function panics: {}", text.unwrap_or("without a text")),
+    }
+}
+
+impl Futures {
+    /// Returns the last event of the history, if the workflow has ended.
+    fn drive(
+        &mut self,
+        run: &Rc<Run>,
+        code: &WorkflowCode,
+    ) -> Result<Option<HistoryEvent>, String> {
+        let input = match run.replay.borrow().history.first().map(|it| &it.event) {
+            Some(HistoryEvent::Started { input }) => input.clone(),
+            _ => return Err("its history has no start".to_owned()),
+        };
+        self.function = Some((code.begin)(Steps(Rc::clone(run)), &input)?);
+        let (woken, mut probed) = (Arc::new(Woken::default()), None);
+        let waker = Waker::from(Arc::clone(&woken));
+        for _ in 0..POLLS_MAX {
+            self.poll(run, &mut task::Context::from_waker(&waker))?;
+            if woken.0.swap(false, Ordering::Relaxed) || !run.tasks.borrow().dropped.is_empty() {
+                continue;
+            }
+            run.replay.borrow_mut().ready = None;
+            if self.function.is_none() && self.compensations.is_empty() {
+                let is_done = matches!(self.end, Some(HistoryEvent::Done { .. }));
+                match next_compensation(run).filter(|_| !is_done) {
+                    Some(undo) => self.compensations.push(undo),
+                    None => return Ok(self.end.take()),
+                }
+            } else if !self.advance(run, &mut probed)? {
+                return Ok(None);
+            }
+            woken.0.store(false, Ordering::Relaxed);
+        }
+        Err(NO_STEP.to_owned())
+    }
+
+    fn poll(&mut self, run: &Run, task: &mut task::Context<'_>) -> Result<(), String> {
+        run.replay.borrow_mut().is_compensating = false;
+        let polled = self.function.as_mut().map(|it| it.as_mut().poll(task));
+        if let Some(Poll::Ready(end)) = polled {
+            (self.function, self.end) = (None, Some(end?));
+        }
+        run.replay.borrow_mut().is_compensating = true;
+        self.compensations
+            .append(&mut run.tasks.borrow_mut().dropped);
+        self.compensations
+            .retain_mut(|it| it.as_mut().poll(task).is_pending());
+        run.tasks.borrow_mut().problem.take().map_or(Ok(()), Err)
+    }
+
+    /// Lets the next thing happen: a step becomes ready, a timer ends, or the function is cancelled.
+    /// Returns false if nothing can happen before the next event.
+    fn advance(&mut self, run: &Run, probed: &mut Option<usize>) -> Result<bool, String> {
+        let mut replay = run.replay.borrow_mut();
+        let (next, cancel) = (replay.first_ended(), replay.cancel);
+        let is_cancelled = cancel.is_some_and(|at| next.is_none_or(|(end, _)| at < end));
+        if is_cancelled && self.function.is_some() {
+            drop(replay);
+            (self.function, self.end) = (None, Some(HistoryEvent::Cancelled));
+            return Ok(true);
+        }
+        let woken = if let Some((_, index)) = next {
+            (replay.ready, *probed) = (Some(index), None);
+            replay.release(index)
+        } else if let Some((index, answer)) = replay.first_due() {
+            // A wait that the function keeps, but no longer polls, must not take a signal.
+            if probed.replace(index) == Some(index) {
+                replay.end(index, answer);
+                return Ok(true);
+            }
+            replay.release(index)
+        } else if replay.steps.iter().any(|it| it.waker.is_some()) {
+            return Ok(false);
+        } else {
+            return Err(NO_STEP.to_owned());
+        };
+        drop(replay);
+        woken.into_iter().for_each(Waker::wake);
+        Ok(true)
+    }
+}
+
+fn next_compensation(run: &Run) -> Option<LocalTask> {
+    let undo = &mut run.tasks.borrow_mut().undo;
+    if Mutation::UndoesForwards.is_planted() && !undo.is_empty() {
+        return Some(undo.remove(0));
+    }
+    undo.pop()
+}
+
+/// Checks a run against the history, and sums it up.
+fn conclude(
+    replay: &mut Replay,
+    end: Option<HistoryEvent>,
+    repeats: bool,
+) -> Result<WritePlan, String> {
+    if let Some(step) = replay
+        .unreached()
+        .filter(|_| !Mutation::MissesLostSteps.is_planted())
+    {
+        return Err(format!(
+            "its function no longer reaches the step {step:?}; guard the change with `w.changed`"
+        ));
+    }
+    let mut work = take(&mut replay.work);
+    if repeats {
+        let steps = (0..).zip(&mut replay.steps);
+        work.extend(steps.filter_map(|(index, step)| Some((index, step.refused.take()?))));
+    }
+    let open = replay
+        .steps
+        .iter()
+        .filter(|it| it.end.is_none() && end.is_none());
+    let open = open.filter(|it| it.waker.is_some() || it.kind.until().is_none());
+    let mut calls = open
+        .clone()
+        .filter(|it| matches!(it.kind, StepKind::Call { .. }));
+    let plan = WritePlan {
+        work: (work
+            .into_iter()
+            .map(|(index, work)| (replay.steps[index].name.clone(), work)))
+        .collect(),
+        stage: match end {
+            Some(HistoryEvent::Done { .. }) => Stage::Done,
+            Some(HistoryEvent::Failed { .. }) => Stage::Failed,
+            Some(_) => Stage::Cancelled,
+            None if open.clone().all(|it| it.kind.until().is_some()) => Stage::Waiting,
+            None => Stage::Running,
+        },
+        is_committed: replay.is_committed,
+        open_steps: (open.clone().take(OPEN_STEPS_MAX).map(|it| it.name.clone())).collect(),
+        due: open
+            .filter_map(|it| it.kind.until())
+            .filter(|it| *it < u64::MAX)
+            .min(),
+        oldest_call: calls.next().map(|it| (it.name.clone(), it.began_at)),
+    };
+    end.into_iter().for_each(|it| replay.add(it));
+    Ok(plan)
+}

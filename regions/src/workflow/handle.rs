@@ -1,0 +1,224 @@
+//! [`Workflows`] and [`WorkflowRef`]: start, signal and follow workflows from any node.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use futures_util::future::BoxFuture;
+use quorate::host::{AnyValue, read_any};
+use quorate::message::Storable;
+use quorate::{ActorRef, HandlerError, Method, Position, Request, SubscriptionError};
+
+use super::history::{HistoryEvent, encode};
+use super::{HistoryEntry, Signal, Workflow, WorkflowActor, WorkflowStatus};
+use crate::sharding::KeyedActors;
+
+/// The workflows of one kind. `workflows(KIND)` of a cluster, a context or a system returns it.
+pub struct Workflows<I, O, E> {
+    actors: KeyedActors<WorkflowActor>,
+    name: &'static str,
+    types: PhantomData<fn(I) -> (O, E)>,
+}
+
+/// The workflow of one kind with one id, which may not have started yet.
+///
+/// Its requests are those of an actor: await one, repeat it with [`once`](Request::once), or save
+/// it by [`cx.send`](quorate::Context::send). Each of them but `start` replies with the status 404
+/// if there is no workflow with this id.
+pub struct WorkflowRef<I, O, E> {
+    actor: ActorRef<WorkflowActor>,
+    kind: Workflows<I, O, E>,
+}
+
+/// The end of a workflow.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Outcome<O, E> {
+    /// The function has returned `Ok`.
+    Done(O),
+    /// The function has returned `Err`, and all compensations have ended.
+    Failed(E),
+    /// The workflow was cancelled, and all compensations have ended.
+    Cancelled,
+}
+
+/// The reply to a request for a workflow.
+type Reply<T> = Result<T, HandlerError>;
+
+impl<I: Storable, O: Storable, E: Storable> Workflows<I, O, E> {
+    pub(crate) fn new(kind: Workflow<I, O, E>, actors: KeyedActors<WorkflowActor>) -> Self {
+        Self {
+            actors,
+            name: kind.name().as_str(),
+            types: PhantomData,
+        }
+    }
+
+    /// Returns the workflows of this kind in one place, as [`KeyedActors::at`] does.
+    #[must_use = "this returns the workflows of the place, and changes nothing"]
+    pub fn at(&self, place: &str) -> Self {
+        Self {
+            actors: self.actors.at(place),
+            ..*self
+        }
+    }
+
+    /// Returns the workflow with an id, of up to 1,024 bytes. This sends nothing.
+    pub fn get(&self, id: &str) -> WorkflowRef<I, O, E> {
+        WorkflowRef {
+            actor: self.actors.get(id),
+            kind: self.clone(),
+        }
+    }
+}
+
+impl<I: Storable, O: Storable, E: Storable> WorkflowRef<I, O, E> {
+    /// Starts the workflow, and replies as soon as the start is saved. The reply is false if it was
+    /// started before, so this request is safe to repeat.
+    ///
+    /// The reply has the status 409 if the workflow has another input, and 413 for an input of more
+    /// than 64 KiB.
+    #[allow(
+        clippy::needless_pass_by_value,
+        reason = "an input is passed like an argument"
+    )]
+    pub fn start(
+        &self,
+        input: I,
+    ) -> Request<'_, impl Method<Actor = WorkflowActor, Reply = Reply<bool>> + use<I, O, E>> {
+        self.actor.start(encode(&input))
+    }
+
+    /// Saves a signal for a [wait](super::Steps::wait) of the workflow. The reply is false if the
+    /// workflow has ended. Add [`once`](Request::once) if a repeated signal must not count twice.
+    #[allow(
+        clippy::needless_pass_by_value,
+        reason = "a value is passed like an argument"
+    )]
+    pub fn signal<T: Storable>(
+        &self,
+        signal: Signal<T>,
+        value: T,
+    ) -> Request<'_, impl Method<Actor = WorkflowActor, Reply = Reply<bool>> + use<I, O, E, T>>
+    {
+        self.actor.signal(signal.name().to_owned(), encode(&value))
+    }
+
+    /// Cancels the workflow: its function is dropped, and its compensations run. The reply is false
+    /// if the workflow has ended, or has [committed](super::Steps::commit).
+    pub fn cancel(
+        &self,
+    ) -> Request<'_, impl Method<Actor = WorkflowActor, Reply = Reply<bool>> + use<I, O, E>> {
+        self.actor.cancel()
+    }
+
+    /// Replies with the stage of the workflow, and the steps that it waits for.
+    pub fn status(
+        &self,
+    ) -> Request<'_, impl Method<Actor = WorkflowActor, Reply = Reply<WorkflowStatus>> + use<I, O, E>>
+    {
+        self.actor.status()
+    }
+
+    /// Returns all events of the workflow so far.
+    ///
+    /// # Errors
+    /// The status is 404 if there is no such workflow, and 503 if its actor does not answer.
+    pub async fn history(&self) -> Result<Vec<HistoryEntry>, HandlerError> {
+        let mut all = Vec::new();
+        loop {
+            match self.actor.history_page(all.len() as u64).await?? {
+                page if page.is_empty() => return Ok(all),
+                page => all.extend(page),
+            }
+        }
+    }
+
+    /// Waits until the workflow has ended, on whichever node. This has no time limit.
+    ///
+    /// # Errors
+    /// The status is 404 if there is no such workflow, and 500 if this program cannot read the
+    /// outcome. After any other, the workflow may still run.
+    ///
+    /// # Cancel safety
+    /// May be dropped at any time. The workflow goes on.
+    pub async fn outcome(&self) -> Result<Outcome<O, E>, HandlerError> {
+        let end = last_event(&self.kind.actors, &self.actor).await?;
+        Ok(match end {
+            HistoryEvent::Done { output } => Outcome::Done(self.read(&output, "output")?),
+            HistoryEvent::Failed { error } => Outcome::Failed(self.read(&error, "error")?),
+            _ => Outcome::Cancelled,
+        })
+    }
+
+    fn read<T: Storable>(&self, value: &AnyValue, part: &str) -> Reply<T> {
+        let Workflows { actors, name, .. } = &self.kind;
+        let value = actors
+            .registered()
+            .and_then(|it| read_any(&it.system, value, &format!("{name}.{part}")));
+        value.map_err(|why| HandlerError::new(500, format!("the {part} has another type: {why}")))
+    }
+}
+
+/// Follows a workflow to its end. It is not generic, so that only this crate compiles it.
+fn last_event<'a>(
+    actors: &'a KeyedActors<WorkflowActor>,
+    actor: &'a ActorRef<WorkflowActor>,
+) -> BoxFuture<'a, Reply<HistoryEvent>> {
+    let failed = |error| match error {
+        SubscriptionError::Refused(why) => HandlerError::new(404, why),
+        error => error.into(),
+    };
+    Box::pin(async move {
+        let system = &actors
+            .registered()
+            .map_err(|why| HandlerError::new(500, why))?
+            .system;
+        // A restore replaces the history, and the workflow then goes on from an earlier event.
+        loop {
+            let events = system.subscribe(actor, Position::last(1), |it, at| it.events(at));
+            let mut events = events.await.map_err(failed)?;
+            while let Some(entry) = events.next().await {
+                match entry.map(|it| it.1.event) {
+                    Ok(
+                        end @ (HistoryEvent::Done { .. }
+                        | HistoryEvent::Failed { .. }
+                        | HistoryEvent::Cancelled),
+                    ) => return Ok(end),
+                    Ok(_) => {}
+                    Err(SubscriptionError::Replaced) => break,
+                    Err(error) => return Err(failed(error)),
+                }
+            }
+        }
+    })
+}
+
+impl<I, O, E> Clone for Workflows<I, O, E> {
+    fn clone(&self) -> Self {
+        Self {
+            actors: self.actors.clone(),
+            ..*self
+        }
+    }
+}
+
+impl<I, O, E> Clone for WorkflowRef<I, O, E> {
+    fn clone(&self) -> Self {
+        Self {
+            actor: self.actor.clone(),
+            kind: self.kind.clone(),
+        }
+    }
+}
+
+impl<I, O, E> fmt::Debug for Workflows<I, O, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Workflows({:?})", self.name)
+    }
+}
+
+impl<I, O, E> fmt::Debug for WorkflowRef<I, O, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "WorkflowRef({:?})", self.kind.name)
+    }
+}

@@ -1,0 +1,340 @@
+//! [`Step`]: one step of a workflow as a future, and its compensation (Y7, Y8).
+
+use std::cell::RefCell;
+use std::fmt;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{self, Poll, Waker};
+
+use quorate::__private::Autosaved;
+use quorate::host::{EncodedMessage, UnsavedEffect, read_any};
+use quorate::message::Storable;
+use quorate::{EffectRun, Method, Request, System};
+
+use super::history::{StepAnswer, StepKind};
+use super::replay::{KnownStep, Replay, StepWork};
+use super::{Steps, WorkflowActor};
+use crate::mutations::Mutation;
+
+pub(super) type LocalTask<T = ()> = Pin<Box<dyn Future<Output = T>>>;
+
+/// All that the steps of one run share.
+pub(super) struct Run {
+    pub(super) system: System,
+    pub(super) workflow: &'static str,
+    pub(super) signals: Vec<&'static str>,
+    pub(super) id: String,
+    pub(super) replay: RefCell<Replay>,
+    pub(super) tasks: RefCell<RunTasks>,
+}
+
+#[derive(Default)]
+pub(super) struct RunTasks {
+    /// The compensations of the steps that the function has taken, in that order.
+    pub(super) undo: Vec<LocalTask>,
+    /// The waits for the steps that it has dropped, each with its compensation.
+    pub(super) dropped: Vec<LocalTask>,
+    /// The wakers of the steps that a cancellation holds back.
+    pub(super) held: Vec<Waker>,
+    /// The first reason for a stall.
+    pub(super) problem: Option<String>,
+    /// Whether the run has ended, so that a step which is dropped now has not lost a race.
+    pub(super) is_over: bool,
+}
+
+/// One step of a workflow, with the answer `T`. It begins when it is first awaited.
+///
+/// A step that has begun is never taken back. If the function drops a call or an effect, as the
+/// loser of a `select!`, the workflow still awaits its answer, and then runs its compensation.
+#[must_use = "a step begins when it is awaited"]
+pub struct Step<T: 'static> {
+    progress: StepProgress,
+    read: fn(&Run, usize) -> Result<T, String>,
+    /// Returns whether a step with this answer may have changed something.
+    has_happened: fn(&T) -> bool,
+    undo: Option<Box<dyn FnOnce(Steps, T) -> LocalTask>>,
+}
+
+/// A [`Step`] without its type.
+struct StepProgress {
+    run: Rc<Run>,
+    name: String,
+    /// Set until the step is reached. The error is a reason for a stall.
+    start: Option<StepStart>,
+    /// Set from then on, until the function has taken the answer.
+    open: Option<usize>,
+}
+
+pub(super) type StepStart = Result<(StepKind, StepWork), String>;
+
+/// Work that takes a step back: a request for an `#[autosaved]` actor, or an effect.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot undo a step",
+    note = "pass a request such as `wallet.refund(cents)`, or `EFFECT.with(input)`; `undo_with` takes a closure"
+)]
+pub trait Compensation {
+    #[doc(hidden)]
+    fn into_work(self) -> CompensationWork;
+}
+
+#[doc(hidden)]
+pub struct CompensationWork(StepStart);
+
+impl<M: Method> Compensation for Request<'_, M>
+where
+    M::Actor: Autosaved,
+{
+    fn into_work(self) -> CompensationWork {
+        CompensationWork(call(EncodedMessage::of(self), true))
+    }
+}
+
+impl<O> Compensation for EffectRun<WorkflowActor, O> {
+    fn into_work(self) -> CompensationWork {
+        CompensationWork(Ok(effect(self.into_unsaved(), true)))
+    }
+}
+
+impl<T> Step<T> {
+    pub(super) fn new(
+        run: &Rc<Run>,
+        name: String,
+        start: StepStart,
+        read: fn(&Run, usize) -> Result<T, String>,
+    ) -> Self {
+        Self {
+            progress: StepProgress {
+                run: Rc::clone(run),
+                name,
+                start: Some(start),
+                open: None,
+            },
+            read,
+            has_happened: |_| true,
+            undo: None,
+        }
+    }
+
+    pub(super) fn happened_if(mut self, has_happened: fn(&T) -> bool) -> Self {
+        self.has_happened = has_happened;
+        self
+    }
+
+    /// Sets the compensation of this step: a call or an effect, as in
+    /// `.undo(wallet.refund(cents))`. It is the step `undo NAME`.
+    ///
+    /// It runs if the function returns `Err`, is cancelled, or drops this step before its answer.
+    /// It does not run if this step has surely changed nothing: after the `Err` of a call, or a
+    /// [`GaveUp`](quorate::durable::GaveUp) that has not happened.
+    ///
+    /// A compensation must succeed. After an `Err`, the workflow stalls and makes it again.
+    pub fn undo(self, compensation: impl Compensation) -> Self {
+        let (name, work) = (
+            format!("undo {}", self.progress.name),
+            compensation.into_work(),
+        );
+        self.undo_with(async move |w, _| Step::new(&w.0, name, work.0, |_, _| Ok(())).await)
+    }
+
+    /// As [`undo`](Self::undo), for a compensation that needs the answer of this step, or several
+    /// steps of its own. Their errors are for the closure to handle.
+    pub fn undo_with(mut self, compensation: impl AsyncFnOnce(Steps, T) + 'static) -> Self {
+        self.undo = Some(Box::new(|w, answer| Box::pin(compensation(w, answer))));
+        self
+    }
+
+    /// Returns the compensation of the step with this index, for a time at which that has ended.
+    fn take_undo(&mut self, index: usize) -> Option<LocalTask> {
+        let (undo, run) = (self.undo.take()?, Rc::clone(&self.progress.run));
+        let (read, has_happened) = (self.read, self.has_happened);
+        Some(Box::pin(async move {
+            if run.is_void(index) {
+                return;
+            }
+            match read(&run, index) {
+                Ok(answer) if has_happened(&answer) => undo(Steps(run), answer).await,
+                Ok(_) => {}
+                Err(why) => run.stall(why),
+            }
+        }))
+    }
+}
+
+impl StepProgress {
+    /// Returns the index of the step when it is the ready one.
+    fn poll(&mut self, task: &task::Context<'_>) -> Poll<usize> {
+        if self.run.tasks.borrow().is_over {
+            return Poll::Pending;
+        }
+        let mut replay = self.run.replay.borrow_mut();
+        if self.start.is_some() && replay.holds_back(&self.name) {
+            self.run.tasks.borrow_mut().held.push(task.waker().clone());
+        } else if let Some(start) = self.start.take() {
+            let start =
+                start.map_err(|why| format!("the step {:?} cannot begin: {why}", self.name));
+            match start.and_then(|(kind, work)| replay.reach(&self.name, kind, work)) {
+                Ok(index) => self.open = Some(index),
+                Err(why) => self.run.stall(why),
+            }
+        }
+        let ready = self.open.take_if(|it| replay.poll(*it, task.waker()));
+        ready.map_or(Poll::Pending, Poll::Ready)
+    }
+
+    /// Has a step that the function has dropped awaited by a task of its own (Y7).
+    fn hand_over(&self, index: usize, undo: Option<LocalTask>) {
+        let mut replay = self.run.replay.borrow_mut();
+        replay.release(index);
+        if replay.steps[index].kind.until().is_some() {
+            return;
+        }
+        replay.abandon_if_refused(index);
+        let (run, name) = (Rc::clone(&self.run), String::new());
+        let mut rest = Self {
+            run,
+            name,
+            start: None,
+            open: Some(index),
+        };
+        self.run
+            .tasks
+            .borrow_mut()
+            .dropped
+            .push(Box::pin(async move {
+                poll_fn(|task| rest.poll(task)).await;
+                if let Some(undo) = undo.filter(|_| !Mutation::KeepsDroppedSteps.is_planted()) {
+                    undo.await;
+                }
+            }));
+    }
+}
+
+impl Run {
+    pub(super) fn stall(&self, why: String) {
+        self.tasks.borrow_mut().problem.get_or_insert(why);
+    }
+
+    /// Returns the value in the answer of a step, if it has one.
+    pub(super) fn value<T: Storable>(&self, index: usize) -> Result<Option<T>, String> {
+        let replay = self.replay.borrow();
+        let Some(value) = replay
+            .answer(index)
+            .and_then(|it| it.value(&replay.history))
+        else {
+            return Ok(None);
+        };
+        let KnownStep { name, kind, .. } = &replay.steps[index];
+        let part = match kind {
+            StepKind::Wait { signal, .. } => signal_part(self.workflow, signal),
+            _ => String::new(),
+        };
+        let value = read_any(&self.system, value, &part).map(Some);
+        value
+            .map_err(|why| format!("the saved answer of the step {name:?} has another type: {why}"))
+    }
+
+    /// As [`value`](Self::value), for a step that always has one.
+    pub(super) fn required<T: Storable>(&self, index: usize) -> Result<T, String> {
+        let name = || self.replay.borrow().steps[index].name.clone();
+        let missing = || {
+            format!(
+                "the step {:?} was dropped by an earlier run of the function",
+                name()
+            )
+        };
+        self.value(index)?.ok_or_else(missing)
+    }
+
+    /// Returns whether a step is a call that has surely changed nothing.
+    fn is_void(&self, index: usize) -> bool {
+        let replay = self.replay.borrow();
+        matches!(
+            (&replay.steps[index].kind, replay.answer(index)),
+            (_, Some(StepAnswer::Abandoned)) | (StepKind::Call { .. }, Some(StepAnswer::Error(_)))
+        )
+    }
+}
+
+/// Returns the name of a signal in the schema file.
+pub(super) fn signal_part(workflow: &str, signal: &str) -> String {
+    format!("{workflow}.signal.{signal}")
+}
+
+pub(super) fn call(message: EncodedMessage, must_succeed: bool) -> StepStart {
+    let target = target_of(&message)?;
+    Ok((
+        StepKind::Call {
+            target,
+            must_succeed,
+        },
+        StepWork::Call(message),
+    ))
+}
+
+pub(super) fn send(message: EncodedMessage) -> StepStart {
+    let target = target_of(&message)?;
+    Ok((StepKind::Send { target }, StepWork::Send(message)))
+}
+
+pub(super) fn effect(effect: UnsavedEffect, must_succeed: bool) -> (StepKind, StepWork) {
+    let target = effect.kind().to_owned();
+    (
+        StepKind::Effect {
+            target,
+            must_succeed,
+        },
+        StepWork::Effect(Box::new(effect)),
+    )
+}
+
+/// Returns the name of an actor without its cluster, which a restore may change.
+pub(super) fn without_cluster(name: &str) -> &str {
+    name.split_once('/').map_or(name, |it| it.1)
+}
+
+/// Words the receiver and the method of a message. Histories have this text, so it never changes.
+fn target_of(message: &EncodedMessage) -> Result<String, String> {
+    let [name, key, method] = message.target()?;
+    Ok(match key {
+        "" => format!("{}.{method}", without_cluster(name)),
+        key => format!("{}[{key}].{method}", without_cluster(name)),
+    })
+}
+
+impl<T> Future for Step<T> {
+    type Output = T;
+
+    fn poll(self: Pin<&mut Self>, task: &mut task::Context<'_>) -> Poll<T> {
+        let this = self.get_mut();
+        let index = task::ready!(this.progress.poll(task));
+        let (undo, run) = (this.take_undo(index), &this.progress.run);
+        run.tasks.borrow_mut().undo.extend(undo);
+        let answer = (this.read)(run, index).map_err(|why| run.stall(why));
+        answer.map_or(Poll::Pending, Poll::Ready)
+    }
+}
+
+impl<T> Drop for Step<T> {
+    fn drop(&mut self) {
+        if let Some(index) = self.progress.open
+            && !std::thread::panicking()
+            && !self.progress.run.tasks.borrow().is_over
+        {
+            let undo = self.take_undo(index);
+            self.progress.hand_over(index, undo);
+        }
+    }
+}
+
+impl<T> fmt::Debug for Step<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Step({:?})", self.progress.name)
+    }
+}
+
+impl fmt::Debug for CompensationWork {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("CompensationWork")
+    }
+}

@@ -1,0 +1,171 @@
+//! [`Steps`]: the means by which the function of a workflow acts and waits.
+
+use std::fmt;
+use std::rc::Rc;
+use std::task::Waker;
+use std::time::{Duration, SystemTime};
+
+use quorate::__private::Autosaved;
+use quorate::host::EncodedMessage;
+use quorate::message::Storable;
+use quorate::{EffectRun, GaveUp, Message, Method, Request, System};
+
+use super::history::{StepKind, encode};
+use super::replay::StepWork;
+use super::step::{self, Run, Step};
+use super::{Signal, WorkflowActor};
+use crate::mutations::Mutation;
+use crate::records::WallTime;
+
+/// The first argument of a workflow's function. Each of its methods makes a named [`Step`].
+///
+/// The function runs again from its beginning after each event, and finds the answers of its earlier
+/// steps by their names. So each name may be used only once, and the function must decide by its
+/// input and those answers alone. It takes the refs of actors from `w.keyed(..)` and
+/// `w.singleton(..)`.
+///
+/// A plain call, a timer of tokio, a socket or a task in the function stalls the workflow.
+#[derive(Clone)]
+pub struct Steps(pub(super) Rc<Run>);
+
+impl Steps {
+    /// Returns the id under which this workflow was started.
+    pub fn id(&self) -> &str {
+        &self.0.id
+    }
+
+    /// Calls a method of an `#[autosaved]` actor, and returns its reply.
+    ///
+    /// The method runs once, however long its actor is away. An `Err` undoes its turn and is the
+    /// reply, except for a [`HandlerError`](quorate::HandlerError) with 503 or 429, after which the
+    /// call comes again. [`Request::then`] has all rules of such a call.
+    pub fn call<M: Method>(
+        &self,
+        name: impl Into<String>,
+        request: Request<'_, M>,
+    ) -> Step<M::Reply>
+    where
+        M::Actor: Autosaved,
+        M::Reply: Storable,
+    {
+        let start = step::call(EncodedMessage::of(request), false);
+        Step::new(&self.0, name.into(), start, Run::required)
+    }
+
+    /// Saves a [durable message](quorate::Saving::send), and does not wait for its receiver.
+    pub fn send<M: Method>(&self, name: impl Into<String>, request: Request<'_, M>) -> Step<()> {
+        let start = step::send(EncodedMessage::of(request));
+        Step::new(&self.0, name.into(), start, |_, _| Ok(()))
+    }
+
+    /// Runs an [`Effect`](quorate::Effect), as in `w.run("charge", CHARGE.with(cents))`.
+    ///
+    /// Unless the effect has a key, that follows from the names of the workflow and of the step, and
+    /// from the id. So a provider also knows the effect again after a restore.
+    pub fn run<O: Message>(
+        &self,
+        name: impl Into<String>,
+        effect: EffectRun<WorkflowActor, O>,
+    ) -> Step<Result<O, GaveUp>> {
+        let start = Ok(step::effect(effect.into_unsaved(), false));
+        let step = Step::<Result<O, GaveUp>>::new(&self.0, name.into(), start, Run::required);
+        step.happened_if(|it| it.as_ref().err().is_none_or(GaveUp::may_have_happened))
+    }
+
+    /// Waits for so long. The workflow takes no memory meanwhile.
+    pub fn sleep(&self, name: impl Into<String>, time: Duration) -> Step<()> {
+        self.sleep_until(name, self.now().after(time).into())
+    }
+
+    /// Waits until a time, by the clock of the regions.
+    pub fn sleep_until(&self, name: impl Into<String>, time: SystemTime) -> Step<()> {
+        let until = WallTime::from(time).0;
+        let start = Ok((StepKind::Sleep { until }, StepWork::Nothing));
+        Step::new(&self.0, name.into(), start, |_, _| Ok(()))
+    }
+
+    /// Takes the oldest signal of a kind, or returns `None` after the timeout. A signal that has
+    /// come before this step counts too. `Duration::MAX` waits for ever.
+    pub fn wait<T: Storable>(
+        &self,
+        name: impl Into<String>,
+        signal: Signal<T>,
+        timeout: Duration,
+    ) -> Step<Option<T>> {
+        let (signal, until) = (signal.name().to_owned(), self.now().after(timeout).0);
+        let start = if self.0.signals.contains(&&*signal) {
+            Ok((StepKind::Wait { signal, until }, StepWork::Nothing))
+        } else {
+            Err(format!(
+                "add the signal `{signal}` to the workflow by `.signals(..)`"
+            ))
+        };
+        Step::new(&self.0, name.into(), start, Run::value)
+    }
+
+    /// Saves the result of `make`, so that each run of the function sees the same. This is for the
+    /// time, a random number or a setting. `make` may run more than once, and must change nothing.
+    pub fn value<T: Storable>(&self, name: impl Into<String>, make: impl FnOnce() -> T) -> Step<T> {
+        let name = name.into();
+        let is_saved = self.0.replay.borrow().is_saved(&name);
+        let work = if is_saved {
+            Ok(StepWork::Nothing)
+        } else {
+            encode(&make())
+                .map(StepWork::Value)
+                .map_err(|why| format!("its value {why}"))
+        };
+        Step::new(
+            &self.0,
+            name,
+            work.map(|it| (StepKind::Value, it)),
+            Run::required,
+        )
+    }
+
+    /// Returns true unless earlier code has already taken this workflow past this place. Guard each
+    /// step that you add, remove or rename with it, for as long as older workflows run.
+    ///
+    /// A name may be used only once, like that of a step.
+    pub fn changed(&self, name: &str) -> bool {
+        // This does not wait, or else the loser of a race that is over could overtake the winner.
+        let mut replay = self.0.replay.borrow_mut();
+        let is_new = replay.unreached().is_none() || Mutation::TakesEachChange.is_planted();
+        let reached = encode(&is_new)
+            .and_then(|it| replay.reach(name, StepKind::Change, StepWork::Value(it)));
+        drop(replay);
+        let saved = reached.and_then(|index| self.0.required(index));
+        saved.map_err(|why| self.0.stall(why)).unwrap_or(false)
+    }
+
+    /// Passes the point of no return: discards the compensations so far, and lets the workflow
+    /// ignore each cancellation from here on.
+    pub fn commit(&self) {
+        if !Mutation::CancelsAfterCommit.is_planted() {
+            let mut replay = self.0.replay.borrow_mut();
+            (replay.cancel, replay.is_committed) = (None, true);
+        }
+        let mut tasks = self.0.tasks.borrow_mut();
+        let (undo, held) = (
+            std::mem::take(&mut tasks.undo),
+            std::mem::take(&mut tasks.held),
+        );
+        drop(tasks);
+        drop(undo);
+        held.into_iter().for_each(Waker::wake);
+    }
+
+    pub(crate) fn system(&self) -> &System {
+        &self.0.system
+    }
+
+    fn now(&self) -> WallTime {
+        WallTime(self.0.replay.borrow().now)
+    }
+}
+
+impl fmt::Debug for Steps {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Steps({}, {:?})", self.0.workflow, self.0.id)
+    }
+}
