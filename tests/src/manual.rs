@@ -36,6 +36,9 @@ mod distance {}
 #[doc = include_str!("../../docs/how-to/effects.md")]
 mod effects {}
 
+#[doc = include_str!("../../docs/how-to/workflows.md")]
+mod workflows {}
+
 #[doc = include_str!("../../docs/how-to/indexes.md")]
 mod indexes {}
 
