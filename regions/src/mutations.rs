@@ -261,7 +261,7 @@ pub enum Mutation {
     TrustsBaseEarly,
     /// A workflow goes on although its function no longer reaches a saved step (breaks Y2).
     MissesLostSteps,
-    /// Of the steps that have ended, the one that began first is ready (breaks Y3).
+    /// Makes the step ready that has begun first, and not ended first (breaks Y3).
     RacesByBeginning,
     /// All effects of a workflow have the same key (breaks Y5).
     KeyLacksStep,

@@ -1,8 +1,8 @@
 //! Workflows: work in several steps, as one async function that outlives every node (feature
 //! `workflows`).
 //!
-//! Each step has a name, and its answer is saved. After a crash or a wait of days, the function goes
-//! on where it was. If it fails or is cancelled, the steps so far are undone.
+//! Each step has a name, and its answer is saved. After a crash or a wait of days, the function
+//! goes on where it was. If it fails or is cancelled, the steps so far are undone.
 //!
 //! ```
 //! use quorate_regions::prelude::*;

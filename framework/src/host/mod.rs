@@ -101,6 +101,7 @@ pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
 // Steps of workflows, whose types their actor does not know.
 pub use self::steps::{SavedTrace, allow_calls, read_any, without_requests, workflow_types};
+pub use crate::actor::durable::autosave::Autosaved;
 pub use crate::actor::durable::{EncodedMessage, UnsavedEffect};
 pub use crate::storage::{AnyAnswer, AnyValue};
 

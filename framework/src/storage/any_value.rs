@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use super::stored::{StoredState, archive_of, prefixed};
+use super::stored::{StoredData, StoredState, archive_of, prefixed};
 use super::types::StoredTypes;
 use crate::message::schema::{Layout, Mismatch};
 use crate::message::{Body, EncodeError, Storable};
@@ -97,7 +97,7 @@ impl StoredState {
 
     /// Returns the type and the archive of this value, or of the only one of these arguments.
     pub(super) fn sole_value(&self) -> Result<(Layout, &[u8]), Mismatch> {
-        let layout = self.data().and_then(|it| it.writer());
+        let layout = self.data().and_then(StoredData::writer);
         let archive = self.prefix_bytes().and_then(|it| self.bytes.get(it..));
         let found = layout.map(Layout::into_sole_argument).zip(archive);
         found.ok_or_else(|| Mismatch::new("is damaged"))

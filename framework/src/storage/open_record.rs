@@ -220,7 +220,7 @@ impl OpenRecord {
             Change::Number(table, 1) => Some(StoredTable(table)),
             _ => None,
         });
-        let tables = Some(Vec::from_iter(tables)).filter(|it| !it.is_empty())?;
+        let tables = Some(tables.collect::<Vec<_>>()).filter(|it| !it.is_empty())?;
         let entries = Arc::clone(entries);
         Some(Box::pin(async move {
             for table in tables {

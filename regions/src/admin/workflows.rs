@@ -110,12 +110,13 @@ mod answers {
                     .map_err(|it| no_answer(&it))?
                     .map_err(refused)?
                     .into_iter();
-                json(&Vec::from_iter(page.map(|it| JsonEvent {
+                let events = page.map(|it| JsonEvent {
                     at: WallTime::from(it.at).0,
                     event: it.event,
                     step: it.step,
                     detail: it.detail,
-                })))
+                });
+                json(&events.collect::<Vec<_>>())
             }
             WorkflowRequest::Cancel { id } => {
                 let reply = actors.get(&id).cancel().timeout(CALL_TIMEOUT).await;

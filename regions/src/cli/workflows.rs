@@ -82,10 +82,10 @@ impl WorkflowChoice {
                 printable(&detail),
             ]
         });
-        match Vec::from_iter(rows) {
+        match rows.collect::<Vec<_>>() {
             rows if !rows.is_empty() => printer.table(["ID", "STAGE", "STARTED", "STEPS"], &rows),
             _ if self.stalled => {
-                printer.line(format_args!("No workflow of {} has stalled.", self.name))
+                printer.line(format_args!("No workflow of {} has stalled.", self.name));
             }
             _ => printer.line(format_args!("No workflow of {} is under way.", self.name)),
         }

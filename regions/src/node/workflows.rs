@@ -9,8 +9,9 @@ use super::{Client, Cluster, ClusterBuilder, InCluster};
 use crate::workflow::{OPEN, Steps, Summary, Workflow, WorkflowActor, WorkflowCode, Workflows};
 
 impl ClusterBuilder {
-    /// Adds a kind of [workflows](crate::workflows) with its function. [`Cluster::workflows`] returns
-    /// them. The node must also register each actor that the function calls, and each effect.
+    /// Adds a kind of [workflows](crate::workflows) with its function. [`Cluster::workflows`]
+    /// returns them. The node must also register each actor that the function calls, and each
+    /// effect.
     pub fn workflow<I: Storable, O: Storable, E: Storable>(
         self,
         workflow: Workflow<I, O, E>,

@@ -19,7 +19,7 @@ use crate::lease::STATE_BYTES_MAX;
 use crate::mutations::Mutation;
 use crate::persistence::{KeyPage, LoadedRecord};
 use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
-use crate::report::{ActorProblem, ProblemTable};
+use crate::report::{ActorProblem, ProblemTable, metrics};
 
 use super::backend::ShardBackend;
 use super::convert::stored;
@@ -214,6 +214,7 @@ impl ShardRecords {
             tokio::task::yield_now().await;
         }
         writing.await?;
+        metrics::record_written();
         self.if_valid(expires_at)
     }
 

@@ -20,6 +20,7 @@ const REFUSED: &str = "quorate_calls_refused_total";
 const WAITING: &str = "quorate_waiting_work";
 const WAITING_AGE: &str = "quorate_waiting_work_oldest_seconds";
 const EVICTED: &str = "quorate_actors_evicted_total";
+const WRITES: &str = "quorate_record_writes_total";
 const INDEX_LAG: &str = "quorate_index_lag_seconds";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
 const CREDENTIAL: &str = "quorate_credential_valid_seconds";
@@ -61,11 +62,16 @@ fn describe() {
     );
     describe_counter!(REFUSED, "Calls that this node has refused as overloaded.");
     describe_counter!(EVICTED, "Idle keyed actors that were ended to make room.");
+    describe_counter!(WRITES, "Writes and deletions of the records of keys.");
     describe_counter!(EXPIRED, "Leases that this node did not renew in time.");
     describe_counter!(
         MOVES,
         "Singletons and shards that this node has taken over, by cause."
     );
+}
+
+pub(crate) fn record_written() {
+    counter!(WRITES).increment(1);
 }
 
 /// Notes the time that the indexes of a name have taken to follow a save.
@@ -80,6 +86,7 @@ pub(crate) fn register<'a>(
 ) {
     describe();
     counter!(EVICTED).increment(0);
+    counter!(WRITES).increment(0);
     for region in regions {
         counter!(SILENCE, "region" => region.to_string()).increment(0);
     }

@@ -1,8 +1,8 @@
 //! [`WorkflowActor`]: the keyed actor that runs one workflow. It saves each event in one write with
 //! all that follows from it (Y1).
 //!
-//! It has one reminder: for the next timer, for the next try after a stall, or for its deletion. The
-//! name of that reminder tells the status of a stall, or of a call that is long overdue.
+//! It has one reminder: for the next timer, for the next try after a stall, or for its deletion.
+//! The name of that reminder tells the status of a stall, or of a call that is long overdue.
 
 use std::sync::Arc;
 
@@ -35,7 +35,7 @@ const ANSWERED: &str = "answered";
 /// The age from which the status names an open call, and the longest pause of a stalled workflow.
 /// After a fail-over, the next holder learns of either within this time.
 const MINUTE_MS: u64 = 60_000;
-const STALL_PAUSE_MIN_MS: u64 = 4_000;
+const STALL_PAUSE_MIN_MS: u64 = 4_096;
 const SIGNALS_MAX: usize = 1_000;
 /// The most stalls that a history notes. The summary always has the present one.
 const STALLS_MAX: usize = 100;
@@ -124,7 +124,7 @@ impl WorkflowActor {
     }
 
     pub(crate) async fn cancel(&mut self, cx: &mut Context<Self>) -> Result<bool, HandlerError> {
-        if self.status(cx)?.stage.has_ended() {
+        if self.status(cx)?.stage.has_ended() || self.summary.is_committed {
             return Ok(false);
         }
         let is_request = |it: &Entry| matches!(it.event, HistoryEvent::CancelRequested);
@@ -132,7 +132,7 @@ impl WorkflowActor {
             self.write(Some(HistoryEvent::CancelRequested), false, cx)
                 .await;
         }
-        Ok(!self.summary.is_committed)
+        Ok(true)
     }
 
     pub(crate) fn status(&self, cx: &mut Context<Self>) -> Result<WorkflowStatus, HandlerError> {
@@ -198,7 +198,7 @@ impl WorkflowActor {
         match answer {
             Ok(answer) => {
                 self.write(Some(HistoryEvent::Ended { step, answer }), false, cx)
-                    .await
+                    .await;
             }
             Err(why) => {
                 let (why, is_repeated) = (shortened(why), false);
@@ -350,12 +350,12 @@ impl WorkflowActor {
             format!("{STALLED_WORKFLOW}{why}"),
         );
         (self.summary.stage, self.summary.stall) = (Stage::Stalled, Some((why, since)));
-        (
-            reminder,
-            now + now
-                .saturating_sub(since)
-                .clamp(STALL_PAUSE_MIN_MS, MINUTE_MS),
-        )
+        // The times follow from the beginning of the stall, so that no event puts a try off.
+        let next = match now.saturating_sub(since) + 1 {
+            age @ ..MINUTE_MS => age.next_power_of_two().max(STALL_PAUSE_MIN_MS),
+            age => age.next_multiple_of(MINUTE_MS),
+        };
+        (reminder, since + next)
     }
 
     /// Returns the write of the entries that the table lacks.

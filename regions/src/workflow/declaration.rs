@@ -14,7 +14,8 @@ use super::step::{LocalTask, signal_part};
 use super::{Steps, WorkflowActor};
 
 const DEFAULT_KEEP: Duration = Duration::from_hours(30 * 24);
-/// The shortest time for which an outcome is kept. It outlasts a fail-over, and so a repeated start.
+/// The shortest time for which an outcome is kept. It outlasts a fail-over, and so a repeated
+/// start.
 const KEEP_MIN: Duration = Duration::from_mins(1);
 
 /// A kind of workflow, whose function takes the input `I` and returns a `Result<O, E>`.

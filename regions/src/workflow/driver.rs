@@ -6,7 +6,7 @@
 use std::any::Any;
 use std::cell::RefCell;
 use std::mem::take;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ const POLLS_MAX: usize = 100 * ALL_STEPS_MAX;
 const OPEN_STEPS_MAX: usize = 8;
 const NO_STEP: &str = "its function awaits something that is no step";
 const NO_TOKIO: &str =
-    "its function uses a timer, a socket or a task of tokio; use `w.sleep`, or an effect";
+    "its function uses a timer, a socket, a file or a task of tokio; use `w.sleep`, or an effect";
 
 /// All that follows from an event, beside the new entries of the history.
 pub(super) struct WritePlan {
@@ -99,7 +99,10 @@ pub(super) fn plan(input: &RunInput<'_>, history: &mut Vec<Entry>) -> Result<Wri
 /// Runs the user's code apart from all that no history has: other actors, and the node's runtime.
 fn isolated<T>(code: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     // This runtime has neither timers nor sockets, so their use panics. It never runs its tasks.
-    let runtime = tokio::runtime::Builder::new_current_thread().build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        // This runs within `spawn_blocking`, before the work gets a thread.
+        .thread_name_fn(|| resume_unwind(Box::new(NO_TOKIO)))
+        .build();
     let runtime = runtime.map_err(|error| error.to_string())?;
     let result = catch_unwind(AssertUnwindSafe(|| {
         let _entered = runtime.enter();
@@ -119,7 +122,9 @@ fn isolated<T>(code: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
 fn words_for(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     match text.or_else(|| panic.downcast_ref::<&str>().copied()) {
-        Some(text) if text.starts_with("A Tokio 1.x context") => NO_TOKIO.to_owned(),
+        Some(text) if text == NO_TOKIO || text.starts_with("A Tokio 1.x context") => {
+            NO_TOKIO.to_owned()
+        }
         text => format!("its function panics: {}", text.unwrap_or("without a text")),
     }
 }
@@ -162,7 +167,16 @@ impl Futures {
         run.replay.borrow_mut().is_compensating = false;
         let polled = self.function.as_mut().map(|it| it.as_mut().poll(task));
         if let Some(Poll::Ready(end)) = polled {
-            (self.function, self.end) = (None, Some(end?));
+            let mut replay = run.replay.borrow_mut();
+            let end = match end {
+                // The request was answered before any write had this end (Y9).
+                Ok(HistoryEvent::Done { .. }) | Err(_) if replay.cancel.is_some() => {
+                    HistoryEvent::Cancelled
+                }
+                end => end?,
+            };
+            replay.is_committed |= matches!(end, HistoryEvent::Done { .. });
+            (self.function, self.end) = (None, Some(end));
         }
         run.replay.borrow_mut().is_compensating = true;
         self.compensations
@@ -172,8 +186,8 @@ impl Futures {
         run.tasks.borrow_mut().problem.take().map_or(Ok(()), Err)
     }
 
-    /// Lets the next thing happen: a step becomes ready, a timer ends, or the function is cancelled.
-    /// Returns false if nothing can happen before the next event.
+    /// Lets the next thing happen: a step becomes ready, a timer ends, or the function is
+    /// cancelled. Returns false if nothing can happen before the next event.
     fn advance(&mut self, run: &Run, probed: &mut Option<usize>) -> Result<bool, String> {
         let mut replay = run.replay.borrow_mut();
         let (next, cancel) = (replay.first_ended(), replay.cancel);
@@ -259,6 +273,8 @@ fn conclude(
             .min(),
         oldest_call: calls.next().map(|it| (it.name.clone(), it.began_at)),
     };
-    end.into_iter().for_each(|it| replay.add(it));
+    if let Some(end) = end {
+        replay.add(end);
+    }
     Ok(plan)
 }

@@ -20,15 +20,42 @@ pub struct Entry {
 #[message]
 #[derive(Clone, Debug)]
 pub enum HistoryEvent {
-    Started { input: AnyValue },
-    Began { step: String, kind: StepKind },
-    Ended { step: String, answer: StepAnswer },
-    Signalled { signal: String, value: AnyValue },
+    Started {
+        input: AnyValue,
+    },
+    Began {
+        step: String,
+        kind: StepKind,
+        undo: Option<SavedUndo>,
+    },
+    Ended {
+        step: String,
+        answer: StepAnswer,
+    },
+    Signalled {
+        signal: String,
+        value: AnyValue,
+    },
     CancelRequested,
-    Stalled { why: String },
-    Done { output: AnyValue },
-    Failed { error: AnyValue },
+    Stalled {
+        why: String,
+    },
+    Done {
+        output: AnyValue,
+    },
+    Failed {
+        error: AnyValue,
+    },
     Cancelled,
+}
+
+/// The compensation that `undo` gave a step at its beginning: its target and its arguments (Y8).
+#[message]
+#[derive(Clone, Debug)]
+pub struct SavedUndo {
+    pub(super) target: String,
+    pub(super) shape: u64,
+    pub(super) bytes: Vec<u8>,
 }
 
 /// The work of a step. A `target` is a method with its actor, or the kind of an effect.
@@ -82,7 +109,7 @@ pub struct Summary {
     pub(crate) open_steps: Vec<String>,
     /// The reason why the workflow has stalled, and the time.
     pub(crate) stall: Option<(String, u64)>,
-    /// Whether the function has committed, so that it ignores a cancellation.
+    /// Whether the function has committed or succeeded, so that a cancellation is refused.
     pub(super) is_committed: bool,
     pub(super) refused: Vec<RefusedStep>,
     /// The name of the only reminder.
@@ -119,7 +146,8 @@ pub enum Stage {
     Cancelled,
 }
 
-/// The present state of a workflow, as [`WorkflowRef::status`](super::WorkflowRef::status) returns it.
+/// The present state of a workflow, as [`WorkflowRef::status`](super::WorkflowRef::status) returns
+/// it.
 #[message]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -174,6 +202,9 @@ impl HistoryEvent {
                 answer: StepAnswer::Value(value) | StepAnswer::Error(value),
                 ..
             } => value.size(),
+            Self::Began {
+                undo: Some(undo), ..
+            } => undo.bytes.len(),
             _ => 0,
         }
     }

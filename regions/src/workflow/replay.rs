@@ -9,9 +9,10 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::task::Waker;
 
+use quorate::StoredState;
 use quorate::host::{AnyValue, EncodedMessage, UnsavedEffect};
 
-use super::history::{Entry, HistoryEvent, RefusedStep, StepAnswer, StepKind};
+use super::history::{Entry, HistoryEvent, RefusedStep, SavedUndo, StepAnswer, StepKind};
 use crate::mutations::Mutation;
 
 /// The most steps of a function. Each event replays all of them.
@@ -33,11 +34,22 @@ pub(super) enum StepWork {
     Nothing,
 }
 
+impl StepWork {
+    pub(super) fn arguments_mut(&mut self) -> Option<&mut StoredState> {
+        match self {
+            Self::Call(message) | Self::Send(message) => message.arguments_mut(),
+            Self::Effect(effect) => effect.input_mut(),
+            Self::Value(_) | Self::Nothing => None,
+        }
+    }
+}
+
 pub(super) struct KnownStep {
     pub(super) name: String,
     pub(super) kind: StepKind,
     pub(super) began_at: u64,
-    /// The index of its end in the history.
+    /// The indexes of its beginning and of its end in the history.
+    beginning: usize,
     pub(super) end: Option<usize>,
     is_reached: bool,
     /// Set while the step is awaited.
@@ -55,7 +67,7 @@ pub(super) struct Replay {
     by_name: HashMap<String, usize>,
     /// The indexes of the signals that no step has taken, by their names.
     signals: HashMap<String, VecDeque<usize>>,
-    /// The index of the request to cancel, until the function commits.
+    /// The index of the request to cancel.
     pub(super) cancel: Option<usize>,
     pub(super) is_committed: bool,
     /// The end and the index of each awaited step that has ended.
@@ -88,6 +100,14 @@ impl Replay {
         self.by_name.contains_key(name)
     }
 
+    pub(super) fn saved_undo(&self, name: &str) -> Option<&SavedUndo> {
+        let step = &self.steps[*self.by_name.get(name)?];
+        match &self.history[step.beginning].event {
+            HistoryEvent::Began { undo, .. } => undo.as_ref(),
+            _ => None,
+        }
+    }
+
     /// Returns whether a step must not begin, because a cancellation is about to drop the function.
     pub(super) fn holds_back(&self, name: &str) -> bool {
         self.cancel.is_some() && !self.is_compensating && !self.is_saved(name)
@@ -99,9 +119,10 @@ impl Replay {
         name: &str,
         kind: StepKind,
         work: StepWork,
+        undo: Option<SavedUndo>,
     ) -> Result<usize, String> {
         let Some(&index) = self.by_name.get(name) else {
-            return self.begin(name, kind, work);
+            return self.begin(name, kind, work, undo);
         };
         let known = &mut self.steps[index];
         if std::mem::replace(&mut known.is_reached, true) {
@@ -203,7 +224,13 @@ impl Replay {
         self.take_in(self.history.len() - 1);
     }
 
-    fn begin(&mut self, name: &str, kind: StepKind, work: StepWork) -> Result<usize, String> {
+    fn begin(
+        &mut self,
+        name: &str,
+        kind: StepKind,
+        work: StepWork,
+        undo: Option<SavedUndo>,
+    ) -> Result<usize, String> {
         let index = self.steps.len();
         if index >= ALL_STEPS_MAX {
             return Err(format!(
@@ -226,7 +253,7 @@ impl Replay {
             }
         }
         let step = name.to_owned();
-        self.add(HistoryEvent::Began { step, kind });
+        self.add(HistoryEvent::Began { step, kind, undo });
         self.steps[index].is_reached = true;
         match work {
             StepWork::Value(value) => self.end(index, StepAnswer::Value(value)),
@@ -244,12 +271,13 @@ impl Replay {
         let entry = &self.history[at];
         self.bytes += entry.event.size();
         match &entry.event {
-            HistoryEvent::Began { step, kind } => {
+            HistoryEvent::Began { step, kind, .. } => {
                 self.by_name.insert(step.clone(), self.steps.len());
                 self.steps.push(KnownStep {
                     name: step.clone(),
                     kind: kind.clone(),
                     began_at: entry.at,
+                    beginning: at,
                     end: None,
                     is_reached: false,
                     waker: None,

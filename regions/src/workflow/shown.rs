@@ -27,7 +27,7 @@ impl HistoryEntry {
     pub(super) fn of(entry: &Entry, history: &[Entry]) -> Self {
         let (event, step, detail) = match &entry.event {
             HistoryEvent::Started { input } => ("started", "", json(input)),
-            HistoryEvent::Began { step, kind } => {
+            HistoryEvent::Began { step, kind, .. } => {
                 let (word, target) = kind.words();
                 let length = kind.until().map(|it| span(it.saturating_sub(entry.at)));
                 let detail = format!("{target} {}", length.unwrap_or_default());

@@ -5,14 +5,13 @@ use std::fmt;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{self, Poll, Waker};
+use std::task::{self, Poll};
 
-use quorate::__private::Autosaved;
-use quorate::host::{EncodedMessage, UnsavedEffect, read_any};
+use quorate::host::{Autosaved, EncodedMessage, UnsavedEffect, read_any};
 use quorate::message::Storable;
-use quorate::{EffectRun, Method, Request, System};
+use quorate::{EffectRun, Method, Request, StoredState, System};
 
-use super::history::{StepAnswer, StepKind};
+use super::history::{SavedUndo, StepAnswer, StepKind};
 use super::replay::{KnownStep, Replay, StepWork};
 use super::{Steps, WorkflowActor};
 use crate::mutations::Mutation;
@@ -35,8 +34,6 @@ pub(super) struct RunTasks {
     pub(super) undo: Vec<LocalTask>,
     /// The waits for the steps that it has dropped, each with its compensation.
     pub(super) dropped: Vec<LocalTask>,
-    /// The wakers of the steps that a cancellation holds back.
-    pub(super) held: Vec<Waker>,
     /// The first reason for a stall.
     pub(super) problem: Option<String>,
     /// Whether the run has ended, so that a step which is dropped now has not lost a race.
@@ -62,6 +59,8 @@ struct StepProgress {
     name: String,
     /// Set until the step is reached. The error is a reason for a stall.
     start: Option<StepStart>,
+    /// The compensation to save with the step, until then.
+    undo: Option<SavedUndo>,
     /// Set from then on, until the function has taken the answer.
     open: Option<usize>,
 }
@@ -108,6 +107,7 @@ impl<T> Step<T> {
                 run: Rc::clone(run),
                 name,
                 start: Some(start),
+                undo: None,
                 open: None,
             },
             read,
@@ -125,16 +125,33 @@ impl<T> Step<T> {
     /// `.undo(wallet.refund(cents))`. It is the step `undo NAME`.
     ///
     /// It runs if the function returns `Err`, is cancelled, or drops this step before its answer.
-    /// It does not run if this step has surely changed nothing: after the `Err` of a call, or a
-    /// [`GaveUp`](quorate::durable::GaveUp) that has not happened.
+    /// It does not run if this step has surely changed nothing: if the reply of a call or the
+    /// output of an effect is an `Err`, or after a [`GaveUp`](quorate::durable::GaveUp) that has
+    /// not happened.
     ///
+    /// Its arguments are saved with this step, so a later version takes back what was really done.
     /// A compensation must succeed. After an `Err`, the workflow stalls and makes it again.
-    pub fn undo(self, compensation: impl Compensation) -> Self {
-        let (name, work) = (
-            format!("undo {}", self.progress.name),
-            compensation.into_work(),
-        );
-        self.undo_with(async move |w, _| Step::new(&w.0, name, work.0, |_, _| Ok(())).await)
+    pub fn undo(mut self, compensation: impl Compensation) -> Self {
+        let (step, mut start) = (self.progress.name.clone(), compensation.into_work().0);
+        self.progress.undo = start.as_mut().ok().and_then(|(kind, work)| {
+            let StoredState { shape, bytes } = work.arguments_mut()?.clone();
+            let target = kind.words().1.to_owned();
+            Some(SavedUndo {
+                target,
+                shape,
+                bytes,
+            })
+        });
+        self.undo_with(async move |w, _| {
+            if let Ok((kind, work)) = &mut start
+                && let Some(saved) = w.0.replay.borrow().saved_undo(&step)
+                && let Some(arguments) = work.arguments_mut()
+                && saved.target == kind.words().1
+            {
+                (arguments.shape, arguments.bytes) = (saved.shape, saved.bytes.clone());
+            }
+            Step::new(&w.0, format!("undo {step}"), start, |_, _| Ok(())).await;
+        })
     }
 
     /// As [`undo`](Self::undo), for a compensation that needs the answer of this step, or several
@@ -146,7 +163,15 @@ impl<T> Step<T> {
 
     /// Returns the compensation of the step with this index, for a time at which that has ended.
     fn take_undo(&mut self, index: usize) -> Option<LocalTask> {
-        let (undo, run) = (self.undo.take()?, Rc::clone(&self.progress.run));
+        let (name, run) = (&self.progress.name, Rc::clone(&self.progress.run));
+        let Some(undo) = self.undo.take() else {
+            if run.replay.borrow().saved_undo(name).is_some() {
+                run.stall(format!(
+                    "the step {name:?} has lost its `undo`; guard the change with `w.changed`"
+                ));
+            }
+            return None;
+        };
         let (read, has_happened) = (self.read, self.has_happened);
         Some(Box::pin(async move {
             if run.is_void(index) {
@@ -169,11 +194,14 @@ impl StepProgress {
         }
         let mut replay = self.run.replay.borrow_mut();
         if self.start.is_some() && replay.holds_back(&self.name) {
-            self.run.tasks.borrow_mut().held.push(task.waker().clone());
-        } else if let Some(start) = self.start.take() {
+            return Poll::Pending;
+        }
+        if let Some(start) = self.start.take() {
             let start =
                 start.map_err(|why| format!("the step {:?} cannot begin: {why}", self.name));
-            match start.and_then(|(kind, work)| replay.reach(&self.name, kind, work)) {
+            match start
+                .and_then(|(kind, work)| replay.reach(&self.name, kind, work, self.undo.take()))
+            {
                 Ok(index) => self.open = Some(index),
                 Err(why) => self.run.stall(why),
             }
@@ -195,6 +223,7 @@ impl StepProgress {
             run,
             name,
             start: None,
+            undo: None,
             open: Some(index),
         };
         self.run

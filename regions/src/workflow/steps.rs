@@ -2,11 +2,9 @@
 
 use std::fmt;
 use std::rc::Rc;
-use std::task::Waker;
 use std::time::{Duration, SystemTime};
 
-use quorate::__private::Autosaved;
-use quorate::host::EncodedMessage;
+use quorate::host::{Autosaved, EncodedMessage};
 use quorate::message::Storable;
 use quorate::{EffectRun, GaveUp, Message, Method, Request, System};
 
@@ -19,9 +17,9 @@ use crate::records::WallTime;
 
 /// The first argument of a workflow's function. Each of its methods makes a named [`Step`].
 ///
-/// The function runs again from its beginning after each event, and finds the answers of its earlier
-/// steps by their names. So each name may be used only once, and the function must decide by its
-/// input and those answers alone. It takes the refs of actors from `w.keyed(..)` and
+/// The function runs again from its beginning after each event, and finds the answers of its
+/// earlier steps by their names. So each name may be used only once, and the function must decide
+/// by its input and those answers alone. It takes the refs of actors from `w.keyed(..)` and
 /// `w.singleton(..)`.
 ///
 /// A plain call, a timer of tokio, a socket or a task in the function stalls the workflow.
@@ -60,8 +58,8 @@ impl Steps {
 
     /// Runs an [`Effect`](quorate::Effect), as in `w.run("charge", CHARGE.with(cents))`.
     ///
-    /// Unless the effect has a key, that follows from the names of the workflow and of the step, and
-    /// from the id. So a provider also knows the effect again after a restore.
+    /// Unless the effect has a key, that follows from the names of the workflow and of the step,
+    /// and from the id. So a provider also knows the effect again after a restore.
     pub fn run<O: Message>(
         &self,
         name: impl Into<String>,
@@ -69,7 +67,10 @@ impl Steps {
     ) -> Step<Result<O, GaveUp>> {
         let start = Ok(step::effect(effect.into_unsaved(), false));
         let step = Step::<Result<O, GaveUp>>::new(&self.0, name.into(), start, Run::required);
-        step.happened_if(|it| it.as_ref().err().is_none_or(GaveUp::may_have_happened))
+        step.happened_if(|answer| match answer {
+            Ok(output) => !O::is_an_err(output),
+            Err(gave_up) => gave_up.may_have_happened(),
+        })
     }
 
     /// Waits for so long. The workflow takes no memory meanwhile.
@@ -130,29 +131,28 @@ impl Steps {
     pub fn changed(&self, name: &str) -> bool {
         // This does not wait, or else the loser of a race that is over could overtake the winner.
         let mut replay = self.0.replay.borrow_mut();
+        if replay.holds_back(name) {
+            return false;
+        }
         let is_new = replay.unreached().is_none() || Mutation::TakesEachChange.is_planted();
         let reached = encode(&is_new)
-            .and_then(|it| replay.reach(name, StepKind::Change, StepWork::Value(it)));
+            .and_then(|it| replay.reach(name, StepKind::Change, StepWork::Value(it), None));
         drop(replay);
         let saved = reached.and_then(|index| self.0.required(index));
         saved.map_err(|why| self.0.stall(why)).unwrap_or(false)
     }
 
-    /// Passes the point of no return: discards the compensations so far, and lets the workflow
-    /// ignore each cancellation from here on.
+    /// Passes the point of no return: discards the compensations so far, and refuses each
+    /// cancellation from here on.
     pub fn commit(&self) {
-        if !Mutation::CancelsAfterCommit.is_planted() {
-            let mut replay = self.0.replay.borrow_mut();
-            (replay.cancel, replay.is_committed) = (None, true);
+        let mut replay = self.0.replay.borrow_mut();
+        // A request is saved only if no write had come to this point (Y9).
+        if replay.cancel.is_none() {
+            replay.is_committed = !Mutation::CancelsAfterCommit.is_planted();
+            drop(replay);
+            let undo = std::mem::take(&mut self.0.tasks.borrow_mut().undo);
+            drop(undo);
         }
-        let mut tasks = self.0.tasks.borrow_mut();
-        let (undo, held) = (
-            std::mem::take(&mut tasks.undo),
-            std::mem::take(&mut tasks.held),
-        );
-        drop(tasks);
-        drop(undo);
-        held.into_iter().for_each(Waker::wake);
     }
 
     pub(crate) fn system(&self) -> &System {

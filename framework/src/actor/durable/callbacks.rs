@@ -3,14 +3,15 @@
 use std::any::type_name;
 use std::ops::Deref;
 
-use super::reminders::method_of;
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::request::stored_name;
+use crate::actor::request::{IncomingMethod, stored_name};
 use crate::message::Message;
 use crate::message::schema::Schema;
 use crate::storage::{AnyValue, Callback};
 
+/// The largest archive of the arguments of a reminder, a durable message or an effect.
+pub(super) const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
 /// The largest archive of a value that is passed on to such a method.
 const VALUE_BYTES_MAX: usize = 4 << 10;
 
@@ -82,6 +83,10 @@ impl Callback {
             value: None,
         })
     }
+}
+
+pub(crate) fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
+    A::WIRE?.methods.iter().find(|method| method.name == name)
 }
 
 /// Refuses a type that cannot be converted, because answers are put together without their types.

@@ -19,7 +19,7 @@
 //! The saved data itself, with its bytes and its stores, is in [`storage`](crate::storage).
 
 pub(crate) mod autosave;
-mod callbacks;
+pub(crate) mod callbacks;
 mod effects;
 mod events;
 mod field;

@@ -15,7 +15,9 @@ use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, RefName};
 use crate::message::Message;
 use crate::message::form::Form;
-use crate::storage::{AnyValue, Callback, EntryChange, SaveError, SavedMessage, UnsentMessage};
+use crate::storage::{
+    AnyValue, Callback, EntryChange, SaveError, SavedMessage, StoredState, UnsentMessage,
+};
 
 /// A message that an actor `A` can [send durably](Saving::send): a [`Request`] for the method `M`,
 /// or a [`DurableCall`].
@@ -201,6 +203,11 @@ impl EncodedMessage {
     pub fn target(&self) -> Result<[&str; 3], String> {
         let (to, message) = self.1.as_ref().map_err(|why| refusal(self.0, why))?;
         Ok([to.parts().0, to.parts().1, &message.method])
+    }
+
+    /// Returns the arguments, unless the message cannot be saved.
+    pub fn arguments_mut(&mut self) -> Option<&mut StoredState> {
+        Some(&mut self.1.as_mut().ok()?.1.arguments)
     }
 
     /// Has the reply given to this method of the sender, as an `AnyAnswer` behind `value`.

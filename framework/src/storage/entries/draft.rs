@@ -129,7 +129,7 @@ impl<'a> Draft<'a> {
             EntryChange::Send(unsent) => self.send(unsent)?,
             EntryChange::Items(batch) => {
                 if let Some(space) = self.next.extras.spaces.outbox()
-                    && self.entries.outbox.add_items(&batch)
+                    && self.entries.outbox.add_items(self.next.number, &batch)
                 {
                     self.add(space, batch.entry());
                 }

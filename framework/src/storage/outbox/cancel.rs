@@ -16,18 +16,25 @@ impl Outbox {
             if !lane.waiting.iter().any(|it| is_named(it)) {
                 return true;
             }
+            let is_first = lane.waiting.front().is_some_and(|it| is_named(it));
             let (named, others): (VecDeque<_>, _) =
                 lane.waiting.drain(..).partition(|it| is_named(it));
             lane.waiting = others;
             self.cancelled.extend(named.iter().map(|it| it.mark));
             ended.extend(named.into_iter().map(|it| (it, true)));
-            self.problems.remove(to);
-            self.suspects.remove(to);
-            if !lane.waiting.is_empty() {
+            if !is_first {
                 return true;
             }
+            // The next effect inherits neither the pause nor the problem of this one.
+            lane.note_progress(now);
+            self.problems.remove(to);
+            self.suspects.remove(to);
+            let was_paused = self.due.extract_if(.., |(_, it)| it == to).count() > 0;
+            if was_paused && !lane.waiting.is_empty() {
+                self.due.insert((now, to.clone()));
+            }
             // A lane with a batch under way ends with its result.
-            self.due.extract_if(.., |(_, it)| it == to).count() == 0
+            !was_paused || !lane.waiting.is_empty()
         });
         self.unconfirmed.retain(|(_, entry)| match entry {
             OutboxEntry::Message(unsent) if is_named(unsent) => {

@@ -43,13 +43,16 @@ pub(crate) struct ItemBatch {
 pub(crate) struct SavedItems {
     effects: BTreeMap<u64, Reporter>,
     bytes: usize,
+    /// The number of the last save that has succeeded.
+    pub(super) confirmed: u64,
 }
 
 struct Reporter {
     life: u128,
     lane: RefName,
     has_ended: bool,
-    batches: Vec<Arc<StoredState>>,
+    /// Each has the number of its save.
+    batches: Vec<(u64, Arc<StoredState>)>,
 }
 
 impl SavedItems {
@@ -78,13 +81,16 @@ impl SavedItems {
         let number = unsent.mark.number;
         let batches = self.effects.remove(&number).map(|it| it.batches);
         let batches = batches.unwrap_or_default();
-        self.bytes -= batches.iter().map(|it| it.bytes.len()).sum::<usize>();
+        self.bytes -= batches.iter().map(|it| it.1.bytes.len()).sum::<usize>();
         (0..batches.len() as u64).map(move |index| key(number, index))
     }
 
+    /// Returns the batches for a new attempt. One whose save may still fail is not among them.
     pub(super) fn of(&self, unsent: &UnsentMessage) -> Vec<Arc<StoredState>> {
         let reporter = self.effects.get(&unsent.mark.number);
-        reporter.map(|it| it.batches.clone()).unwrap_or_default()
+        let batches = reporter.iter().flat_map(|it| &it.batches);
+        let confirmed = batches.take_while(|it| it.0 <= self.confirmed);
+        confirmed.map(|it| Arc::clone(&it.1)).collect()
     }
 
     /// Returns whether a batch is the next one, or else is saved already.
@@ -96,7 +102,7 @@ impl SavedItems {
         let reporter = reporter.filter(|it| it.life == batch.effect.life && !it.has_ended);
         let saved = &reporter.ok_or(SUPERSEDED)?.batches;
         match saved.get(batch.index as usize) {
-            Some(same) if *same == batch.items => Ok(false),
+            Some((_, same)) if *same == batch.items => Ok(false),
             None if batch.index != saved.len() as u64 => Err(SUPERSEDED),
             None if self.bytes + batch.items.bytes.len() > BYTES_MAX => Err(TOO_MANY_ITEMS),
             None => Ok(true),
@@ -105,10 +111,10 @@ impl SavedItems {
     }
 
     /// Adds the next batch of an effect, and returns the effect's lane. Ignores any other batch.
-    pub(super) fn add(&mut self, batch: &ItemBatch) -> Option<&RefName> {
+    pub(super) fn add(&mut self, save: u64, batch: &ItemBatch) -> Option<&RefName> {
         let reporter = self.effects.get_mut(&batch.effect.number)?;
         (batch.index == reporter.batches.len() as u64).then_some(())?;
-        reporter.batches.push(Arc::clone(&batch.items));
+        reporter.batches.push((save, Arc::clone(&batch.items)));
         self.bytes += batch.items.bytes.len();
         Some(&reporter.lane)
     }

@@ -134,8 +134,8 @@ impl Outbox {
     }
 
     /// Adds the next batch of an effect, which counts as progress. Returns false for any other.
-    pub(super) fn add_items(&mut self, now: Duration, batch: &ItemBatch) -> bool {
-        let Some(to) = self.items.add(batch) else {
+    pub(super) fn add_items(&mut self, now: Duration, save: u64, batch: &ItemBatch) -> bool {
+        let Some(to) = self.items.add(save, batch) else {
             return false;
         };
         if let Some(lane) = self.lanes.get_mut(to) {
@@ -148,6 +148,7 @@ impl Outbox {
     /// Notes that the save with this number has succeeded. Returns whether it had a message or a
     /// flag.
     pub(super) fn confirm(&mut self, now: Duration, save: u64) -> bool {
+        self.items.confirmed = self.items.confirmed.max(save);
         let before = self.unconfirmed.len();
         while let Some((_, entry)) = self.unconfirmed.pop_front_if(|(number, _)| *number <= save) {
             let (OutboxEntry::Message(unsent) | OutboxEntry::Flag(unsent)) = &entry;

@@ -84,7 +84,7 @@ impl SharedOutbox {
             self.lock().load(unsent, is_confirmed, age, pause);
         }
         for batch in &batches {
-            self.lock().items.add(batch);
+            self.lock().items.add(0, batch);
         }
         for to in &interrupted {
             self.lock().note_interrupted(to);
@@ -109,10 +109,10 @@ impl SharedOutbox {
     }
 
     /// See [`Outbox::add_items`].
-    pub(crate) fn add_items(&self, batch: &ItemBatch) -> bool {
+    pub(crate) fn add_items(&self, save: u64, batch: &ItemBatch) -> bool {
         let mut outbox = self.lock();
         let had_problem = outbox.problem().is_some();
-        let is_added = outbox.add_items(self.origin.elapsed(), batch);
+        let is_added = outbox.add_items(self.origin.elapsed(), save, batch);
         if had_problem {
             self.confirmed.notify_one();
         }

@@ -1,4 +1,5 @@
-//! [`Attachment`]: the parts that a saved message may have beside its method and its arguments.
+//! [`MessageAttachment`]: the parts that a saved message may have beside its method and its
+//! arguments.
 //!
 //! ```text
 //! method       name [+ attachment in hexadecimal]
@@ -7,7 +8,8 @@
 //! value        schema:bytes archive:bytes                       no schema stands for no value
 //! ```
 //! These bytes are stored for ever. Like a [period](super::period), they follow the name of the
-//! method. An earlier release finds no method or effect of that name, so it keeps the message whole.
+//! method. An earlier release finds no method or effect of that name, so it keeps the message
+//! whole.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -23,7 +25,7 @@ const SEPARATOR: char = '+';
 
 /// The further parts of a durable call, of an effect, or of an answer to one of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Attachment {
+pub(crate) struct MessageAttachment {
     /// The argument in front of the answer.
     pub(crate) value: Option<AnyValue>,
     /// Whether the answer is wanted as an [`AnyAnswer`](crate::storage::AnyAnswer).
@@ -64,7 +66,7 @@ impl SavedMessage {
     /// Undoes [`saved_method`](Self::saved_method). A damaged attachment stays a part of the name.
     pub(crate) fn from_saved(method: &str, arguments: StoredState) -> Self {
         let parts = method.split_once(SEPARATOR);
-        match parts.and_then(|(name, digits)| Some((name, Attachment::decode(digits)?))) {
+        match parts.and_then(|(name, digits)| Some((name, MessageAttachment::decode(digits)?))) {
             Some((name, attachment)) => Self {
                 attachment: Some(Box::new(attachment)),
                 ..Self::new(name, arguments)
@@ -91,7 +93,7 @@ impl SavedMessage {
     }
 
     /// Returns the attachment, which this adds if there is none.
-    pub(crate) fn attach(&mut self) -> &mut Attachment {
+    pub(crate) fn attach(&mut self) -> &mut MessageAttachment {
         self.attachment.get_or_insert_default()
     }
 
@@ -117,7 +119,7 @@ impl SavedMessage {
     }
 }
 
-impl Attachment {
+impl MessageAttachment {
     fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
         put_value(&mut out, self.value.as_ref());

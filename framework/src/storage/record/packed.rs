@@ -32,7 +32,7 @@
 use std::time::SystemTime;
 
 use super::answers::EffectNotes;
-use super::attachment::Attachment;
+use super::attachment::MessageAttachment;
 use super::encoding::{BorrowedState, PackedInput, owned, put_bytes, put_state};
 use super::key_receipts::{KeyReceipt, KeyReceipts};
 use super::period::Period;
@@ -111,7 +111,7 @@ pub(super) struct Unfinished {
 pub(crate) struct SavedMessage {
     pub(crate) method: String,
     pub(crate) arguments: StoredState,
-    pub(crate) attachment: Option<Box<Attachment>>,
+    pub(crate) attachment: Option<Box<MessageAttachment>>,
 }
 
 impl Contents {

@@ -110,8 +110,8 @@ impl TestNode {
     #[track_caller]
     pub fn workflows<I: Storable, O: Storable, E: Storable>(
         &self,
-        kind: crate::workflows::Workflow<I, O, E>,
-    ) -> crate::workflows::Workflows<I, O, E> {
+        kind: crate::workflow::Workflow<I, O, E>,
+    ) -> crate::workflow::Workflows<I, O, E> {
         self.cluster().workflows(kind)
     }
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::item_route::ItemRoute;
 use super::{Effect, EffectAttempt, EffectError, EffectSettings};
-use crate::actor::durable::reminders::ARGUMENT_BYTES_MAX;
+use crate::actor::durable::callbacks::ARGUMENT_BYTES_MAX;
 use crate::actor::system::System;
 use crate::message::schema::Schema;
 use crate::message::{Body, Message, Storable};

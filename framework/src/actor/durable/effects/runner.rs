@@ -118,7 +118,9 @@ impl EffectRunners {
                 .lock()
                 .slots_of_effect(effect.life, effect.number)
             {
-                if slot.outcome.borrow().is_none() {
+                // Other effects may share an attempt of a function that takes batches.
+                let is_shared = runner.function.batch_max > 1 && slot.running_since.is_some();
+                if slot.outcome.borrow().is_none() && !is_shared {
                     let failure = BatchFault::Transient.because(CANCELLED);
                     slot.outcome.send_replace(Some(Err(failure)));
                 }

@@ -8,7 +8,7 @@ use super::function::EffectTypes;
 use super::{Effect, EffectSettings};
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::durable::reminders::ARGUMENT_BYTES_MAX;
+use crate::actor::durable::callbacks::ARGUMENT_BYTES_MAX;
 use crate::actor::durable::{MethodTaking, Saving};
 use crate::actor::system::System;
 use crate::header::Header;
@@ -190,6 +190,11 @@ impl UnsavedEffect {
     /// Returns the name of the kind.
     pub fn kind(&self) -> &'static str {
         self.settings.name
+    }
+
+    /// Returns the input, unless it cannot be encoded.
+    pub fn input_mut(&mut self) -> Option<&mut StoredState> {
+        self.input.as_mut().ok()
     }
 
     /// Has the answer given to this method of the actor, as an `AnyAnswer` behind `value`. The key

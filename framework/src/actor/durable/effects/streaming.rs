@@ -14,7 +14,7 @@ use super::saving::UnsavedEffect;
 use super::{Effect, EffectAttempt, EffectError, EffectFunction, EffectRun};
 use crate::actor::Actor;
 use crate::actor::durable::MethodTaking;
-use crate::actor::durable::reminders::ARGUMENT_BYTES_MAX;
+use crate::actor::durable::callbacks::ARGUMENT_BYTES_MAX;
 use crate::actor::system::System;
 use crate::message::{Message, Storable};
 use crate::storage::{Callback, SUPERSEDED, StoredState};
@@ -143,8 +143,8 @@ impl<P: Send> Progress<P> {
         &self.saved
     }
 
-    /// Passes an item on. This waits only while 1,024 items wait for their save. The effect does not
-    /// end before all of them are saved.
+    /// Passes an item on. This waits only while 1,024 items wait for their save. The effect does
+    /// not end before all of them are saved.
     ///
     /// # Errors
     /// The attempt has ended.

@@ -20,9 +20,9 @@ impl<A: Actor> Context<A> {
     /// The events are the values of `table`, whose keys count up by one from 1. `last` is the key
     /// of the newest event, or 0 if there has been none. Publish with
     /// [`cx.append(table, &event).stage()`](Self::append), and pass
-    /// [`cx.last_number(table)`](Self::last_number). An actor that saves by hand adds the `append` to
-    /// the save of its state. Subscribers get an event as soon as its write is confirmed, and never
-    /// before.
+    /// [`cx.last_number(table)`](Self::last_number). An actor that saves by hand adds the `append`
+    /// to the save of its state. Subscribers get an event as soon as its write is confirmed, and
+    /// never before.
     ///
     /// A subscription calls its method for each page, and again after each move of the actor.
     ///

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::actor::context::AnyContext;
 use crate::actor::durable::autosave::CallReply;
-use crate::actor::durable::reminders::ARGUMENT_BYTES_MAX;
+use crate::actor::durable::callbacks::ARGUMENT_BYTES_MAX;
 use crate::header::ref_name::RefName;
 use crate::message::schema::{OwnSchema, Schema};
 use crate::message::{Body, EncodeError};

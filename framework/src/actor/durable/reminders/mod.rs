@@ -22,6 +22,7 @@ use tracing::Instrument as _;
 
 pub(crate) use self::runner::{Alarm, ErasedReader, ReminderRunner, alarm_causes};
 use super::Saving;
+use super::callbacks::{ARGUMENT_BYTES_MAX, method_of};
 use super::tables::sweep;
 use crate::actor::Actor;
 use crate::actor::any_actor::{AnyActor, run_message};
@@ -29,7 +30,7 @@ use crate::actor::context::{AnyContext, Context};
 use crate::actor::durable::pipeline;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::RemotePort;
-use crate::actor::request::{IncomingMethod, Method, Request, stored_name};
+use crate::actor::request::{Method, Request, stored_name};
 use crate::actor::system::System;
 use crate::actor::turn::{DeliveryKind, LastWrite};
 use crate::header::exit::{ExitReason, log_failure};
@@ -39,9 +40,6 @@ use crate::message::{Body, EncodeError, FrameBuf};
 use crate::mutations::ActorMutation;
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::{Change, Reminder, SavedMessage, StoredState, StoredTypes, Sweep, pauses};
-
-/// The largest archive of the arguments of a reminder, a durable message or an effect.
-pub(super) const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
 
 impl<A: Actor> Context<A> {
     /// Saves a message that this actor gets after a delay, even if it has ended or moved by then.
@@ -210,10 +208,6 @@ impl SavedMessage {
         let data = arguments.data().ok_or("the arguments are damaged")?;
         types.convert(data).map_err(|it| it.to_string())
     }
-}
-
-pub(crate) fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
-    A::WIRE?.methods.iter().find(|method| method.name == name)
 }
 
 /// Does the work of an alarm. Saves the progress of the courier, or else runs the handler of the
