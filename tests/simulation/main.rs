@@ -9,6 +9,7 @@
 //! - `handlers`: the same for methods that fail in each possible way.
 //! - `forms`: a rolling upgrade between the forms of a saved state.
 //! - `effects`: the same for work outside of the cluster, and its answers.
+//! - `workflows`: the same for workflows and durable calls.
 //! - `indexes`: the same for the rows that follow the states of keyed actors.
 //! - `dependents`: the attachments, tasks and children of an actor end with its incarnation.
 //! - `disks`: damaged and failing disks, and the repair of a node.
@@ -53,6 +54,7 @@ mod settling;
 mod sweeps;
 mod table_model;
 mod thin_replicas;
+mod workflows;
 mod workload;
 mod world;
 

@@ -26,7 +26,7 @@ thread_local! {
 struct Terminal(watch::Sender<String>);
 
 /// Must be called by the program of each node.
-pub(super) fn note_runtime(node: &ClusterBuilder) {
+pub(crate) fn note_runtime(node: &ClusterBuilder) {
     let node = &node.config().node;
     let name = format!("{}/{}", node.region, node.name);
     RUNTIMES.with_borrow_mut(|it| it.insert(name, Handle::current()));
@@ -82,7 +82,7 @@ pub(super) async fn run(
 }
 
 /// Starts a command that dies with its node, or when the result is dropped.
-pub(super) fn spawn(node: &TestNode, command: &str) -> JoinSet<Result<String, String>> {
+pub(crate) fn spawn(node: &TestNode, command: &str) -> JoinSet<Result<String, String>> {
     let (mut task, runtime) = (
         JoinSet::new(),
         RUNTIMES.with_borrow(|it| it[node.name()].clone()),

@@ -9,7 +9,7 @@
 mod account;
 mod archive;
 mod bank;
-mod command;
+pub(crate) mod command;
 mod export;
 mod restore;
 

@@ -3,12 +3,14 @@
 //! - `customer`: the actor, which pays and feeds; `outside`: the provider and the feed's consumer.
 //! - `sweep`: random purchases under all faults, and planted faults that it must find.
 //! - `directed`: distance, restarts, restores, and the status and commands for a stuck effect.
+//! - `items`: effects that report items, and their cancellation.
 //! - `shop`: an actor with jobs of any length, for `answers`, `moves`, `sharing` and `waiting`, and
 //!   for the sweeps of `open_work`.
 
 mod answers;
 mod customer;
 mod directed;
+mod items;
 mod moves;
 #[cfg(feature = "slow")]
 mod open_work;

@@ -4,6 +4,7 @@
 
 #[allow(warnings, clippy::all, clippy::pedantic)]
 mod api;
+mod calls;
 #[path = "../common/mod.rs"]
 mod common;
 mod data;

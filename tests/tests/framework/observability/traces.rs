@@ -195,3 +195,53 @@ async fn a_trace_goes_on_through_a_restart_a_reminder_and_a_durable_message() {
             .starts_with("ot=th:8")
     );
 }
+
+#[cfg(feature = "regions")]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_steps_of_a_workflow_belong_to_the_trace_of_its_start() {
+    use quorate::durable::Effect;
+    use quorate_regions::testing::TestCluster;
+    use quorate_regions::workflows::{Signal, Steps, Workflow};
+
+    static PAY: Effect<()> = Effect::new("pay");
+    static GO: Signal<()> = Signal::new("go");
+    static ORDERS: Workflow<(), ()> = Workflow::new("orders").signals(&[&GO]);
+
+    async fn order(w: Steps, (): ()) -> Result<(), String> {
+        w.wait("go", GO, Duration::from_hours(1)).await;
+        for step in ["first", "second"] {
+            w.run(step, PAY.with(()))
+                .await
+                .map_err(|it| it.to_string())?;
+        }
+        Ok(())
+    }
+
+    if run_alone(all_steps_of_a_workflow_belong_to_the_trace_of_its_start) {
+        return;
+    }
+    let exporter = record_spans();
+    let cluster = TestCluster::start(&[("east", 1)], |node| {
+        let pay = async |_, ()| tracing::info_span!("provider").in_scope(|| Ok(()));
+        node.effect(PAY, pay).workflow(ORDERS, order)
+    });
+    let cluster = cluster.await.unwrap();
+    let order = cluster.node("east", 0).workflows(ORDERS).get("a");
+    let request = tracing::info_span!("request");
+    request.set_parent(incoming(7)).expect("a new span");
+    let start = order.start(()).timeout(Duration::from_mins(2));
+    start
+        .into_future()
+        .instrument(request)
+        .await
+        .unwrap()
+        .unwrap();
+    // This signal belongs to no trace.
+    order.signal(GO, ()).await.unwrap().unwrap();
+    order.outcome().await.unwrap();
+
+    let spans = exporter.get_finished_spans().expect("spans");
+    let steps = spans.iter().filter(|it| it.name == "provider");
+    let traces: Vec<_> = steps.map(|it| it.span_context.trace_id()).collect();
+    assert_eq!(traces, [7u128.into(); 2]);
+}

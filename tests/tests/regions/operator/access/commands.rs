@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use quorate::prelude::*;
 use quorate_regions::cli::Exit;
 use quorate_regions::generate_secret;
+use quorate_regions::workflows::{Steps, Workflow};
 use tests::three_regions::until;
 
 use super::{DENIED, PURSES, ROLES, Site};
@@ -14,7 +15,7 @@ const READ: &str = "backup operator";
 const CHANGE: &str = "operator";
 
 /// The commands that ask a cluster, and the roles that may. `ROLE` stands for the one that asks.
-const DECISIONS: [(&str, &str); 30] = [
+const DECISIONS: [(&str, &str); 33] = [
     ("discover @regions.toml", "client viewer backup operator"),
     ("status", VIEW),
     ("nodes", VIEW),
@@ -26,6 +27,9 @@ const DECISIONS: [(&str, &str); 30] = [
     ("state vault", READ),
     ("state purses ann --table orders", READ),
     ("messages purses ann", READ),
+    ("workflows naps", READ),
+    ("workflows naps first", READ),
+    ("workflows naps first --cancel", CHANGE),
     ("backup @ROLE.backup --name purses", READ),
     ("backup @ROLE.exact --name purses --exact", READ),
     ("archive run", READ),
@@ -52,10 +56,20 @@ const DECISIONS: [(&str, &str); 30] = [
 /// The commands that ask no cluster.
 const LOCAL: [&str; 6] = ["check", "issue", "verify", "export", "completions", "help"];
 
+static NAPS: Workflow<(), ()> = Workflow::new("naps");
+
+async fn nap(w: Steps, (): ()) -> Result<(), String> {
+    w.sleep("nap", Duration::from_hours(1)).await;
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_role_may_use_its_commands_and_no_others() {
     let site = Site::new();
-    let (cluster, ()) = tokio::join!(site.start(), site.issue_roles());
+    let start = site.start_with(|node| node.workflow(NAPS, nap));
+    let (cluster, ()) = tokio::join!(start, site.issue_roles());
+    let nap = cluster.workflows(NAPS).get("first");
+    until("a start", async || nap.start(()).await.ok()?.ok()).await;
     // The node keeps no journal, so `archive run` ends for each role.
     let (folder, key) = (site.path(""), site.write("key", &generate_secret()));
     let site = site.with(|it| it.set("archive.url", folder).set("archive.key_file", key));
@@ -70,6 +84,10 @@ async fn each_role_may_use_its_commands_and_no_others() {
                 exit == Exit::Problem || (is_allowed && exit == Exit::Well),
                 "{seen}"
             );
+            if command.ends_with("--cancel") {
+                let status = nap.status().await.expect("a reply").expect("it exists");
+                assert_eq!(status.stage.has_ended(), is_allowed, "{seen}");
+            }
             if command.starts_with("forget") {
                 let saved = cluster.keyed(PURSES).saved::<u64>("ann").await;
                 assert_eq!(saved, Ok((!is_allowed).then_some(4711)), "{seen}");

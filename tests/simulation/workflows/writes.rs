@@ -1,0 +1,89 @@
+//! Each kind of step makes the writes that `benches/README.md` lists.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use metrics::{Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
+use quorate_regions::prelude::*;
+use quorate_regions::workflows::Steps;
+use tokio::time::sleep;
+
+use super::script::{DAY, Ending, GO, SCRIPTS, SECOND, WALLETS, act, only, run, start};
+
+/// Records only one metric. The exporter for Prometheus would wait for a real clock.
+#[derive(Default)]
+struct WriteCounter(Arc<AtomicU64>);
+
+impl Recorder for WriteCounter {
+    fn describe_counter(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
+    fn describe_gauge(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
+    fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
+
+    fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
+        match key.name() {
+            "quorate_record_writes_total" => Counter::from_arc(Arc::clone(&self.0)),
+            _ => Counter::noop(),
+        }
+    }
+
+    fn register_gauge(&self, _: &Key, _: &Metadata<'_>) -> Gauge {
+        Gauge::noop()
+    }
+
+    fn register_histogram(&self, _: &Key, _: &Metadata<'_>) -> Histogram {
+        Histogram::noop()
+    }
+}
+
+/// Runs as many steps as its signal says, of the kind with which its id begins.
+async fn steps(w: Steps) -> Ending {
+    for step in 0..w.wait("begin", GO, DAY).await.unwrap_or(0) {
+        let (name, wallet) = (step.to_string(), w.keyed(WALLETS).get(w.id()));
+        match w.id().split(' ').next() {
+            Some("call") => _ = w.call(name, wallet.credit(1)).await,
+            Some("send") => w.send(name, wallet.credit(1)).await,
+            Some("run") => _ = act(&w, &name, 0).await,
+            Some("sleep") => w.sleep(name, SECOND / 2).await,
+            _ => w.value(name, || ()).await,
+        }
+    }
+    w.wait("end", GO, DAY).await;
+    Ok(String::new())
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn each_kind_of_step_makes_the_published_writes() {
+    run(async || {
+        let recorder = WriteCounter::default();
+        let _recording = metrics::set_default_local_recorder(&recorder);
+        let writes = || recorder.0.load(Ordering::Relaxed) as u32;
+        let (cluster, _) = start(steps).await?;
+        let mut table = Vec::new();
+        for kind in ["call", "send", "run", "sleep", "value"] {
+            let mut counts = [1, 10];
+            for count in &mut counts {
+                let script = only(&cluster)
+                    .workflows(SCRIPTS)
+                    .get(&format!("{kind} {count}"));
+                script.start(0).await??;
+                sleep(3 * SECOND).await;
+                let before = writes();
+                script.signal(GO, *count).await??;
+                sleep(15 * SECOND).await;
+                // The first step begins in the write of the signal.
+                *count = writes() - before - 1;
+            }
+            table.push((kind, counts));
+        }
+        let published = [
+            ("call", [5, 23]),
+            ("send", [4, 4]),
+            ("run", [1, 10]),
+            ("sleep", [1, 10]),
+            ("value", [0, 0]),
+        ];
+        assert_eq!(table, published);
+        Ok(())
+    });
+}
