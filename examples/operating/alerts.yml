@@ -72,6 +72,12 @@ groups:
         annotations:
           summary: Durable messages from {{ $labels.name }} do not arrive.
           action: "`quorate status` names a sender and the cause. Mend its receiver, or use `quorate drop-message`."
+      - alert: QuorateWorkflowsStuck
+        expr: sum by (name, kind) (quorate_actor_problems{kind=~"workflow_stalled|call_overdue"}) > 0
+        for: 3m
+        annotations:
+          summary: Workflows of {{ $labels.name }} do not go on ({{ $labels.kind }}).
+          action: "`quorate workflows` lists them with the reason. Deploy a repair, or cancel them."
       - alert: QuorateRestoreUnfinished
         expr: sum by (name) (quorate_actor_problems{kind="restore_hold"}) > 0
         for: 5m

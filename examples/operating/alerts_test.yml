@@ -30,6 +30,8 @@ tests:
         values: 0x20 1x20
       - series: quorate_actor_problems{name="global/carts", kind="undelivered", instance="a"}
         values: 0 1 1 0x17 1x20
+      - series: quorate_actor_problems{name="global/orders", kind="workflow_stalled", instance="a"}
+        values: 0 1 1 0x17 1x20
       - series: quorate_actor_problems{name="global/carts", kind="restore_hold", instance="a"}
         values: 0 1 1 0x17 1x20
       - series: quorate_actor_problems{name="global/carts", kind="entries_fail", instance="a"}
@@ -47,6 +49,15 @@ tests:
       - series: quorate_credential_valid_seconds{role="operator", instance="c"}
         values: 3600-60x30
     alert_rule_test:
+      - eval_time: 2m
+        alertname: QuorateWorkflowsStuck
+      - eval_time: 30m
+        alertname: QuorateWorkflowsStuck
+        exp_alerts:
+          - exp_labels: { name: global/orders, kind: workflow_stalled }
+            exp_annotations:
+              summary: Workflows of global/orders do not go on (workflow_stalled).
+              action: "`quorate workflows` lists them with the reason. Deploy a repair, or cancel them."
       - eval_time: 12m
         alertname: QuorateNoLossLeft
       - eval_time: 30m
