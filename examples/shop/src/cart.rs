@@ -1,17 +1,14 @@
-//! The cart of each customer: keyed actors with reminders, a table, durable sends and effects.
+//! The cart of each customer: keyed actors with reminders, a table and durable sends.
 
 use quorate::durable::{GaveUp, ReadError, Table};
-use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 use serde::Serialize;
 
 use crate::TIMEOUT;
 use crate::invoices::INVOICES;
-use crate::provider::{STEP, Step};
+use crate::order::ORDERS;
 
 pub static CARTS: Name<Cart> = Name::new("carts");
-/// The number and the stage of each order that waits for the provider.
-pub static OPEN_ORDERS: Index<u64, Stage> = Index::new("open-orders");
 
 /// A cart is emptied so long after its last item.
 pub const ABANDONED_AFTER: Duration = Duration::from_hours(7 * 24);
@@ -94,7 +91,7 @@ impl Cart {
             request,
         };
         // Both are in the same write as the order, so no order stays unbilled or unpaid.
-        order.run_step(number, cx);
+        order.start(number, true, cx);
         let invoices = cx.singleton(INVOICES);
         cx.send(invoices.bill(cx.me(), number)).stage();
         cx.cancel_reminder("abandon").stage();
@@ -110,22 +107,19 @@ impl Cart {
         self.archive_old_orders(cx);
     }
 
-    /// Takes the provider's answer, and asks for the next step.
+    pub(crate) fn moved(&mut self, order: u64, stage: Stage, cx: &mut Context<Self>) {
+        if let Some(order) = self.0.order(order).filter(|it| it.is_open()) {
+            order.stage = Some(stage);
+        }
+        self.archive_old_orders(cx);
+    }
+
+    /// Hands an open order of an earlier version to a workflow. A new service does not need this.
     pub(crate) fn answered(&mut self, answer: Result<(u64, bool), GaveUp>, cx: &mut Context<Self>) {
-        // Only an operator gives a step up. Its order then stays among the open ones.
-        if let Ok((number, has_agreed)) = answer
+        if let Ok((number, _)) = answer
             && let Some(order) = self.0.order(number)
         {
-            order.stage = Some(match (order.stage, has_agreed) {
-                (Some(Stage::Paying), true) => Stage::Shipping,
-                (Some(Stage::Paying), false) => Stage::Declined,
-                (Some(Stage::Shipping), true) => Stage::Shipped,
-                (Some(Stage::Shipping), false) => Stage::Refunding,
-                (Some(Stage::Refunding), true) => Stage::Refunded,
-                _ => return,
-            });
-            order.run_step(number, cx);
-            self.archive_old_orders(cx);
+            order.start(number, false, cx); // It may be paid already, so it needs no stock.
         }
     }
 
@@ -149,7 +143,7 @@ impl Cart {
     fn archive_old_orders(&mut self, cx: &mut Context<Self>) {
         let old = self.0.orders.len().saturating_sub(RECENT_ORDERS);
         let oldest = self.0.orders.iter().take(old.min(RECENT_ORDERS));
-        let done = oldest.take_while(|it| it.invoice.is_some() && it.step().is_none());
+        let done = oldest.take_while(|it| it.invoice.is_some() && !it.is_open());
         for order in self.0.orders.drain(..done.count()) {
             let number = self.0.archived.unwrap_or(0);
             cx.put(ARCHIVE, &number, &order).stage();
@@ -159,13 +153,6 @@ impl Cart {
 }
 
 impl Contents {
-    /// Returns the rows of the index. One cart may have up to 256.
-    pub fn open_orders(&self) -> Vec<(u64, Stage)> {
-        let orders = (self.archived.unwrap_or(0)..).zip(&self.orders);
-        let open = orders.filter_map(|(number, it)| Some((number, it.step().and(it.stage)?)));
-        open.take(256).collect()
-    }
-
     fn order(&mut self, number: u64) -> Option<&mut Order> {
         let index = number.checked_sub(self.archived.unwrap_or(0))?;
         self.orders.get_mut(index as usize)
@@ -173,24 +160,18 @@ impl Contents {
 }
 
 impl Order {
-    /// Stages the effect for the step that an open order waits for.
-    fn run_step(&self, order: u64, cx: &mut Context<Cart>) {
-        let Some(path) = self.step() else { return };
-        let (name, path, items) = (name_of(order, cx), path.to_owned(), self.items.clone());
+    fn start(&self, order: u64, reserves: bool, cx: &mut Context<Cart>) {
         // After a restore, the number of an order may come again, with the same request or another.
-        let key = format!("{path} {name} {}", self.request.as_deref().unwrap_or("-"));
-        let step = STEP.with(Step { order, path, items }).key(key);
-        cx.run(step.then(Cart::answered)).stage();
+        let request = self.request.as_deref().unwrap_or("-");
+        let id = format!("{} {request}", name_of(order, cx));
+        let purchase = (cx.me(), order, self.items.clone(), reserves);
+        cx.send(cx.workflows(ORDERS).get(&id).start(purchase))
+            .stage();
     }
 
-    /// Returns the provider's path for the step that an open order waits for.
-    fn step(&self) -> Option<&'static str> {
-        match self.stage? {
-            Stage::Paying => Some("payments"),
-            Stage::Shipping => Some("shipments"),
-            Stage::Refunding => Some("refunds"),
-            Stage::Shipped | Stage::Refunded | Stage::Declined => None,
-        }
+    fn is_open(&self) -> bool {
+        use Stage::{Paying, Refunding, Shipping};
+        matches!(self.stage, Some(Paying | Shipping | Refunding))
     }
 }
 

@@ -9,9 +9,9 @@ use axum::{Json, Router};
 use quorate_regions::prelude::*;
 
 use crate::TIMEOUT;
-use crate::cart::{CARTS, Cart, Contents, OPEN_ORDERS, Order, Stage};
+use crate::cart::{CARTS, Cart, Contents, Order};
 use crate::importer::IMPORTERS;
-use crate::product::PRODUCTS;
+use crate::product::{PRODUCTS, STOCK};
 
 /// After the status 503, a client repeats its request with the same id.
 type Answer<T> = Result<Json<T>, HandlerError>;
@@ -35,7 +35,7 @@ pub fn routes(cluster: &Cluster) -> Router {
     Router::new()
         .nest("/carts/{place}/{customer}", cart.clone())
         .nest("/carts/{customer}", cart)
-        .route("/open-orders", get(open_orders))
+        .route("/stock/{item}/{id}", put(count_stock))
         .route("/imports/{id}", put(import))
         .with_state(cluster.system().clone())
         .route("/ready", get(ready).with_state(cluster.readiness()))
@@ -83,19 +83,10 @@ async fn check_out(shop: State<System>, path: Path<CartPath>) -> Answer<u64> {
     Ok(Json(order))
 }
 
-/// Returns the customer, the number and the stage of the first open orders of each place.
-async fn open_orders(shop: State<System>) -> Answer<Vec<(String, u64, Stage)>> {
-    let (carts, mut orders) = (shop.keyed(CARTS), Vec::new());
-    let places: Vec<_> = carts.places().map(|it| carts.at(it)).collect();
-    for carts in if places.is_empty() {
-        vec![carts]
-    } else {
-        places
-    } {
-        let rows = carts.index(OPEN_ORDERS).limit(100).await?;
-        orders.extend(rows.into_iter().map(|it| (it.actor, it.key, it.value)));
-    }
-    Ok(Json(orders))
+async fn count_stock(shop: State<System>, path: Path<[String; 2]>, count: Json<u32>) -> Answer<()> {
+    let Path([item, id]) = path;
+    let stock = shop.keyed(STOCK).get(&item);
+    Ok(Json(stock.set(*count).once(id).timeout(TIMEOUT).await?))
 }
 
 async fn import(

@@ -4,16 +4,17 @@ pub mod cart;
 mod http;
 pub mod importer;
 pub mod invoices;
+pub mod order;
 pub mod product;
 pub mod provider;
 
 use quorate_regions::prelude::*;
 
-use cart::{CARTS, Cart, Contents, OPEN_ORDERS};
+use cart::{CARTS, Cart};
 pub use http::routes;
 use importer::{IMPORTERS, Importer};
 use invoices::{INVOICES, Invoices};
-use product::{PRODUCTS, Product};
+use product::{PRODUCTS, Product, STOCK, Stock};
 use provider::{Provider, STEP};
 
 /// The time limit of a call. It is longer than a fail-over, so that a lost node only delays it.
@@ -23,11 +24,12 @@ pub const TIMEOUT: Duration = Duration::from_secs(20);
 pub fn actors(node: ClusterBuilder, provider: Provider) -> ClusterBuilder {
     node.schemas(include_str!("../quorate.schema"))
         .keyed(CARTS, |_customer| Cart::spec())
-        .index(CARTS, OPEN_ORDERS, Contents::open_orders)
+        .workflow(order::ORDERS, order::fulfil)
         .effect(STEP, async move |attempt, step| {
             provider.ask(attempt, step).await
         })
         .keyed(PRODUCTS, |_name| Product::spec())
+        .keyed(STOCK, |_name| Stock::spec())
         .singleton(INVOICES, Invoices::spec())
         .supervisor(IMPORTERS, |_id, prices| Importer::spec(prices))
 }

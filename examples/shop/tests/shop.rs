@@ -2,7 +2,8 @@
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use shop::cart::{ARCHIVE, CARTS, Cart, OPEN_ORDERS, Stage};
+use shop::cart::{ARCHIVE, CARTS, Cart, Stage};
+use shop::product::STOCK;
 use shop::provider::{Ledger, Provider};
 
 const PATIENCE: Duration = Duration::from_mins(2);
@@ -45,30 +46,41 @@ async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> 
 }
 
 #[tokio::test]
-async fn an_order_is_open_while_the_provider_is_away_and_is_refunded_if_it_cannot_be_shipped()
--> Outcome {
+async fn an_order_keeps_its_stock_while_the_provider_is_away_and_is_undone_if_refused() -> Outcome {
     let cluster = start(Provider::at("no provider".to_owned())).await?;
-    let carts = cluster.node("south", 0).keyed(CARTS).at("east");
-    let cart = carts.get("ann");
-    cart.add("glass".into()).once("a").timeout(PATIENCE).await?;
-    cart.check_out(None).once("b").timeout(PATIENCE).await?;
-    let are_open = async |stages: &[Stage]| {
-        let rows = carts.index(OPEN_ORDERS).await;
-        rows.is_ok_and(|rows| rows.iter().map(|it| &it.value).eq(stages))
+    let south = cluster.node("south", 0);
+    let (cart, stock) = (
+        south.keyed(CARTS).at("east").get("ann"),
+        south.keyed(STOCK).get("glass"),
+    );
+    stock.set(1).once("a").timeout(PATIENCE).await?;
+    for id in ["b", "c"] {
+        cart.add("glass".into())
+            .once(format!("item {id}"))
+            .timeout(PATIENCE)
+            .await?;
+        cart.check_out(None).once(id).timeout(PATIENCE).await?;
+    }
+    let has = async |stage| {
+        let orders = cart.contents().await.map(|it| it.orders);
+        orders.is_ok_and(|it| it.iter().any(|it| it.stage == Some(stage)))
     };
-    cluster
-        .until(async || are_open(&[Stage::Paying]).await)
-        .await?;
+    // There is only one glass for the two orders.
+    cluster.until(async || has(Stage::Declined).await).await?;
 
     let ledger = Ledger::default();
     let provider = Provider::stand_in(ledger.clone()).await?;
     cluster.kill("east").await;
     let program = move |node| shop::actors(node, provider.clone());
     cluster.node("west", 0).restart_with(program).await?;
-    cluster.until(async || are_open(&[]).await).await?;
-    let contents = cart.contents().timeout(PATIENCE).await?;
-    assert_eq!(contents.orders[0].stage, Some(Stage::Refunded));
+    cluster.until(async || has(Stage::Refunded).await).await?;
+    assert_eq!(stock.add(-1).once("d").timeout(PATIENCE).await?, Ok(()));
     let steps = Vec::from_iter(ledger.lock().expect("no holder panics").clone());
-    assert_eq!(steps, ["payments ann/0@east -", "refunds ann/0@east -"]);
+    assert!(
+        steps
+            .iter()
+            .map(|it| &it[..11])
+            .eq(["payments an", "refunds ann"])
+    );
     Ok(())
 }
