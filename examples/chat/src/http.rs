@@ -1,11 +1,9 @@
 //! The page and its HTTP API. Any node answers any request.
 
-use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::{Html, Redirect};
-use axum::routing::{get, post, put};
-use axum::{BoxError, Json, Router};
-use futures_util::{StreamExt, stream};
+use axum::routing::{delete, get, put};
+use axum::{Json, Router};
 use quorate_regions::prelude::*;
 
 use crate::room::{Line, Page, ROOMS, Room};
@@ -33,7 +31,8 @@ pub fn routes(cluster: &Cluster) -> Router {
         .route("/socket", socket)
         .route("/lines/{id}", put(say))
         .route("/before/{number}", get(before))
-        .route("/questions", post(ask));
+        .route("/questions/{id}", put(ask))
+        .route("/answers/{number}", delete(stop));
     Router::new()
         .route("/", get(nearest_lobby))
         .route("/ready", get(|| async move { readiness.check() }))
@@ -62,13 +61,14 @@ async fn before(chat: State<System>, path: Path<RoomPath>) -> Answer<Json<Page>>
     Ok(Json(room.before(path.number).timeout(TIMEOUT).await??))
 }
 
-/// Sends each word as a line of JSON, and then `null`. An error aborts the response before that.
-async fn ask(chat: State<System>, path: Path<RoomPath>, line: Json<Line>) -> Answer<Body> {
+async fn ask(chat: State<System>, path: Path<RoomPath>, line: Json<Line>) -> Answer<Json<u64>> {
     let room = room_of(&chat, &path)?;
-    let words = room.ask(checked(line)?).timeout(TIMEOUT).await??;
-    let words = words.map(|word| Ok::<_, BoxError>(serde_json::to_string(&word??)? + "\n"));
-    let end = stream::iter([Ok("null\n".to_owned())]);
-    Ok(Body::from_stream(words.chain(end)))
+    Ok(Json(room.consult(checked(line)?).once(path.0.id).await??))
+}
+
+async fn stop(chat: State<System>, path: Path<RoomPath>) -> Answer<()> {
+    let room = room_of(&chat, &path)?;
+    Ok(room.stop_answer(path.number).timeout(TIMEOUT).await?)
 }
 
 pub fn room_of(chat: &System, path: &RoomPath) -> Answer<ActorRef<Room>> {

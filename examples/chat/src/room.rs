@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use quorate::durable::{ReadError, Table};
-use quorate::streams::{Events, Position, ReplyStream};
+use quorate::durable::{GaveUp, ReadError, Table};
+use quorate::streams::{Events, Position};
 use quorate_regions::prelude::*;
 use tokio::time::Instant;
 
+use crate::upstream::ANSWER;
+
 pub static ROOMS: Name<Room> = Name::new("rooms");
 pub static LINES: Table<u64, Line> = Table::new("lines");
+pub static WORDS: Table<u64, Word> = Table::new("words");
 
 /// A user counts as present until three heartbeats are missing.
 pub const HEARTBEAT: Duration = Duration::from_secs(2);
@@ -30,7 +33,8 @@ pub struct History {
 }
 
 pub type Page = Vec<(u64, Line)>;
-pub type Words = ReplyStream<Result<String, String>>;
+/// The number of a question, and the next piece of its answer. `None` ends the answer.
+pub type Word = (u64, Option<String>);
 
 #[actor]
 pub struct Room {
@@ -45,7 +49,11 @@ pub struct Room {
 impl Room {
     /// Saves a line, which also publishes it, and returns its number.
     pub fn say(&mut self, line: Line, cx: &mut Context<Self>) -> Result<u64, HandlerError> {
-        self.count_send(&line.user)?;
+        let sends = self.sends.entry(line.user.clone()).or_default();
+        if *sends == SENDS_MAX {
+            return Err(HandlerError::new(429, "too many messages, wait 10 seconds"));
+        }
+        *sends += 1;
         self.history.last += 1;
         cx.put(LINES, &self.history.last, &line).stage();
         Ok(self.history.last)
@@ -68,24 +76,34 @@ impl Room {
         self.seen.keys().cloned().collect()
     }
 
-    /// Streams the assistant's answer to the caller, while the room serves other calls.
-    pub fn ask(&mut self, question: Line, cx: &mut Context<Self>) -> Result<Words, HandlerError> {
-        let Line { user, text } = question;
-        self.count_send(&user)?;
-        Ok(cx.stream(crate::upstream::answer(&text)))
+    /// Saves a line that the assistant answers. The answer goes on after the loss of a node.
+    pub fn consult(&mut self, line: Line, cx: &mut Context<Self>) -> Result<u64, HandlerError> {
+        let answer = ANSWER.with(line.text.clone());
+        let question = self.say(line, cx)?;
+        let answer = answer.items_with(question, Self::wrote);
+        let answer = answer.then_with(question, Self::answered);
+        cx.run(answer.named(question.to_string())).stage();
+        Ok(question)
+    }
+
+    pub fn stop_answer(&mut self, question: u64, cx: &mut Context<Self>) {
+        cx.cancel_effect(&question.to_string()).stage();
+    }
+
+    pub async fn words(&self, after: Position, cx: &mut Context<Self>) -> Events<Word> {
+        cx.events(WORDS, after, cx.last_number(WORDS)).await
+    }
+
+    pub(crate) fn wrote(&mut self, question: u64, words: Vec<String>, cx: &mut Context<Self>) {
+        cx.append(WORDS, &(question, Some(words.concat()))).stage();
+    }
+
+    pub(crate) fn answered(&mut self, to: u64, _end: Result<(), GaveUp>, cx: &mut Context<Self>) {
+        cx.append(WORDS, &(to, None)).stage();
     }
 
     #[tick(every = "10s")]
     fn reset_rate_limit(&mut self) {
         self.sends.clear();
-    }
-
-    fn count_send(&mut self, user: &str) -> Result<(), HandlerError> {
-        let sends = self.sends.entry(user.to_owned()).or_default();
-        if *sends == SENDS_MAX {
-            return Err(HandlerError::new(429, "too many messages, wait 10 seconds"));
-        }
-        *sends += 1;
-        Ok(())
     }
 }

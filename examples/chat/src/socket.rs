@@ -1,4 +1,4 @@
-//! The WebSocket that brings a page the lines and the users of a room, wherever the room runs.
+//! The WebSocket that brings a page the lines, answers and users of a room, wherever it runs.
 
 use axum::extract::ws::{WebSocket, WebSocketUpgrade};
 use axum::extract::{Path, Query, State};
@@ -17,20 +17,21 @@ use crate::room::{HEARTBEAT, Room};
 pub struct Visit {
     user: String,
     after: Position,
+    words: Position,
 }
 
 pub async fn open(
     State((chat, stopping)): State<(System, Stopping)>,
     path: Path<RoomPath>,
-    Query(Visit { user, after }): Query<Visit>,
+    Query(visit): Query<Visit>,
     upgrade: WebSocketUpgrade,
 ) -> Answer<Response> {
     let room = room_of(&chat, &path)?;
-    check("a user's name", &user, 40)?;
+    check("a user's name", &visit.user, 40)?;
     let upgrade = upgrade.max_frame_size(1024).max_message_size(1024);
     Ok(upgrade.on_upgrade(move |mut socket| async move {
         let end = tokio::select! {
-            end = follow(&chat, &room, &user, after, &mut socket) => end,
+            end = follow(&chat, &room, &visit, &mut socket) => end,
             // The socket has no work to finish, so it needs no guard. The page reconnects.
             () = stopping => return,
         };
@@ -45,11 +46,11 @@ pub async fn open(
 async fn follow(
     chat: &System,
     room: &ActorRef<Room>,
-    user: &str,
-    after: Position,
+    Visit { user, after, words }: &Visit,
     socket: &mut WebSocket,
 ) -> Result<(), SubscriptionError> {
-    let mut lines = chat.subscribe(room, after, |it, at| it.lines(at)).await?;
+    let mut lines = chat.subscribe(room, *after, |it, at| it.lines(at)).await?;
+    let mut words = chat.subscribe(room, *words, |it, at| it.words(at)).await?;
     let mut presence = Box::pin(stream::unfold(Duration::ZERO, |pause| async move {
         sleep(pause).await;
         Some((room.heartbeat(user).await.ok(), HEARTBEAT))
@@ -61,7 +62,8 @@ async fn follow(
                 let (at, line) = line?;
                 json!({ "position": at, "number": at.number(), "line": line })
             }
-            Some(users) = presence.next() => json!({ "users": users }),
+            Some(word) = words.next() => json!({ "word": word?.1, "words": words.position() }),
+            Some(users) = presence.next() => json!({ "users": users, "words": words.position() }),
             // The page answers each list of users, so silence means that its network is gone.
             () = sleep_until(heard + 10 * HEARTBEAT) => return Ok(()),
             received = socket.recv() => {

@@ -1,6 +1,6 @@
 //! The chat in simulated regions. Simulations need Linux.
 
-use chat::room::{LINES, Line, ROOMS, Room, SENDS_MAX, Words};
+use chat::room::{LINES, Line, ROOMS, Room, SENDS_MAX, WORDS};
 use futures_util::StreamExt;
 use quorate::streams::Position;
 use quorate::testing::Simulation;
@@ -28,16 +28,11 @@ fn line(user: &str, text: &str) -> Line {
     Line { user, text }
 }
 
-/// Returns the rest of an answer, or `None` if it is cut off.
-async fn read(words: Words) -> Option<String> {
-    let words: Vec<_> = words.collect().await;
-    words.into_iter().map(|it| it.ok()?.ok()).collect()
-}
-
 #[test]
 fn the_types_are_compatible_with_earlier_versions() {
     quorate_regions::testing::schema_check(chat::actors)
         .table::<Room>(LINES)
+        .table::<Room>(WORDS)
         .run("quorate.schema");
 }
 
@@ -85,7 +80,7 @@ fn presence_and_the_rate_limit_expire_for_each_user() {
             lobby.say(line("ann", "hello")).await??;
         }
         assert!(lobby.say(line("ann", "too much")).await?.is_err());
-        assert!(lobby.ask(line("ann", "Why?")).await?.is_err());
+        assert!(lobby.consult(line("ann", "Why?")).await?.is_err());
         assert_eq!(lobby.say(line("bob", "bye")).await??, 11);
 
         sleep(Duration::from_secs(11)).await;
@@ -96,21 +91,27 @@ fn presence_and_the_rate_limit_expire_for_each_user() {
 }
 
 #[test]
-fn an_answer_outlasts_a_planned_stop_and_says_when_it_is_cut_off() {
+fn an_answer_goes_on_after_a_kill_and_can_be_stopped() {
     Simulation::new().seeds(1).run(async || {
         let (cluster, lobby) = start().await?;
-        let words = lobby.ask(line("ann", "Please fail now.")).await??;
-        assert_eq!(read(words).await, None);
-
-        let east = cluster.node("east", 0);
-        let words = lobby.ask(line("ann", "Why?")).await??;
-        let (answer, _) = tokio::join!(read(words), east.leave());
-        assert!(answer.is_some_and(|it| it.ends_with("word by word.")));
-
-        let mut words = lobby.ask(line("ann", "Why?")).await??;
-        assert_eq!(words.next().await, Some(Ok(Ok("You ".to_owned()))));
-        cluster.kill("west").await;
-        assert_eq!(read(words).await, None);
+        let south = cluster.node("south", 0).cluster().system().clone();
+        let words = south.subscribe(&lobby, Position::NOW, |it, at| it.words(at));
+        let mut words = words.await?;
+        let mut next = async || words.next().await?.expect("the room is followed").1.1;
+        let whole = "You asked: Why? I am only a stand-in, but I answer word by word.";
+        for is_stopped in [false, true] {
+            let question = lobby.consult(line("ann", "Why?")).await??;
+            let mut answer = next().await.expect("an answer has words");
+            match is_stopped {
+                true => lobby.stop_answer(question).await?,
+                false => cluster.kill("east").await,
+            }
+            while let Some(word) = next().await {
+                answer += &word;
+            }
+            assert!(whole.starts_with(&answer), "{answer}");
+            assert_eq!(answer.len() < whole.len(), is_stopped, "{answer}");
+        }
         Ok(())
     });
 }

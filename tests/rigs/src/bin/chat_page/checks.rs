@@ -10,6 +10,8 @@ use crate::page::{LINES, Page};
 use crate::{Outcome, until};
 
 const MARKUP: &str = "<i>Markup</i> stays text &amp; nothing else.";
+const LONG_QUESTION: &str = "Will you finish this answer, although I kill your node in the middle \
+    of it, and will each of your words come once and in order?";
 const ANN_SAYS: [&str; 3] = [
     "I am killing the node that runs this room.",
     "Did anything get lost?",
@@ -49,14 +51,13 @@ pub(crate) fn run(dir: &Path, pictures: &Path) -> Outcome {
     west.wait_for_the_lobby()?;
     both_are_present(&ann, &bob)?;
 
-    step("the assistant answers, or says that it was cut off");
-    ann.submit("#ask", &["Who are you?"])?;
-    let answer = "You asked: Who are you? I am only a stand-in, but I answer word by word.";
-    ann.shows(".complete p", &[answer])?;
+    step("the assistant is stopped");
     ann.browser.picture(&pictures.join("chat.png"))?;
     east.start()?;
-    bob.submit("#ask", &["Please fail now."])?;
-    bob.wait(".cut", |it| it.len() == 2)?;
+    ann.submit("#ask", &[&"a ".repeat(999)])?;
+    bob.wait(".writing p", |it| it.concat().starts_with("You asked"))?;
+    bob.submit(".writing button", &[""])?;
+    ann.wait(".complete p", |it| it.len() == 2 && it[1].len() < 1998)?;
 
     step("Bob's node is killed, and his page catches up");
     east.wait_until_ready()?;
@@ -89,7 +90,7 @@ fn both_are_present(ann: &Page, bob: &Page) -> Outcome {
 /// Kills the room's node during an answer of the assistant, and while both users send lines.
 fn chat_during_a_kill(ann: &Page, bob: &Page, holder: &mut Node) -> Outcome {
     holder.wait_for_the_lobby()?;
-    bob.submit("#ask", &[&"a ".repeat(999)])?;
+    bob.submit("#ask", &[LONG_QUESTION])?;
     bob.wait(".writing p", |it| it.concat().starts_with("You asked"))?;
     ann.submit("#send", &ANN_SAYS[..1])?;
     bob.submit("#send", &BOB_SAYS[..2])?;
@@ -101,17 +102,21 @@ fn chat_during_a_kill(ann: &Page, bob: &Page, holder: &mut Node) -> Outcome {
         page.shows(".pending", &[])?;
     }
     ann.shows(".mine p", &[&[MARKUP], &ANN_SAYS[..]].concat())?;
-    ann.shows(".line:not(.mine) p", &BOB_SAYS)?;
+    let bobs = [&[LONG_QUESTION], &BOB_SAYS[..]].concat();
+    ann.shows(".line:not(.mine) p", &bobs)?;
     let lines = ann.texts(LINES)?;
     bob.wait(LINES, |it| it == lines)?;
-    bob.wait(".cut small", |it| it.concat().contains("cut off"))
+    let answer =
+        format!("You asked: {LONG_QUESTION} I am only a stand-in, but I answer word by word.");
+    ann.shows(".complete p", &[&answer])?;
+    bob.shows(".complete p", &[&answer])
 }
 
 /// Lets Bob miss more lines than a new page would load. Returns all lines of the room.
 fn miss_lines(ann: &Page, bob: &Page, anns: &Node, bobs: &mut Node) -> Outcome<Vec<String>> {
     let mut lines = ann.texts(LINES)?;
     // A double that arrived late is not among the expected lines.
-    lines.truncate(1 + ANN_SAYS.len() + BOB_SAYS.len());
+    lines.truncate(3 + ANN_SAYS.len() + BOB_SAYS.len());
     bobs.kill();
     for number in 0..25 {
         let text = format!("missed-{number}");
@@ -143,7 +148,7 @@ fn send_bad_input(node: &Node) -> Outcome {
         ("GET /rooms/moon/lobby", 404, "no such place"),
         ("GET /rooms/eu/%20", 400, "room's name"),
         ("GET /rooms/eu/lobby/before/x", 400, "number"),
-        ("POST /rooms/eu/lobby/questions", 422, "missing field"),
+        ("PUT /rooms/eu/lobby/questions/a", 422, "missing field"),
     ] {
         node.expect(request, &json!({}), status, reason)?;
     }
