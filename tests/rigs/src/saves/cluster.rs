@@ -26,7 +26,7 @@ const SPREADING: Duration = Duration::from_secs(8);
 #[derive(Clone, Copy)]
 pub(super) struct Layout<'a> {
     pub(super) name: &'a str,
-    /// The variant of the nodes' program: `plain`, `indexed`, `forms` or `wallets`.
+    /// The variant of the nodes' program: `plain`, `indexed`, `forms`, `workflows` or `wallets`.
     pub(super) program: &'a str,
     pub(super) regions: usize,
     /// The voters of each region.

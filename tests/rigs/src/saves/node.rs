@@ -6,7 +6,7 @@ use std::time::Instant;
 use quorate_regions::Index;
 use quorate_regions::prelude::*;
 
-use super::{archive, flood, forms};
+use super::{archive, flood, forms, workflows};
 use crate::Outcome;
 use crate::testbed::process::die_with_the_parent;
 use crate::testbed::protocol::Output;
@@ -62,6 +62,8 @@ pub(super) async fn run(file: &Path, program: &str) -> Outcome {
     let mut builder = Cluster::builder(Config::load(file)?).keyed(CARTS, |_| Cart::spec());
     if program == "forms" {
         builder = forms::register(builder);
+    } else if program == "workflows" {
+        builder = workflows::register(builder);
     } else if program == "wallets" {
         builder = archive::register(builder);
     } else if program == "indexed" {
