@@ -6,7 +6,7 @@
 //!
 //! ```
 //! use quorate_regions::prelude::*;
-//! use quorate_regions::workflows::{Outcome, Signal, Steps, Workflow};
+//! use quorate_regions::workflows::{WorkflowOutcome, Signal, Steps, Workflow};
 //!
 //! static WALLETS: Name<Wallet> = Name::new("wallets");
 //! static APPROVAL: Signal<bool> = Signal::new("approval");
@@ -44,7 +44,7 @@
 //!     let payout = cluster.workflows(PAYOUTS).get("payout-17");
 //!     payout.start(("ann".to_owned(), 500)).await??;
 //!     payout.signal(APPROVAL, true).await??;
-//!     assert_eq!(payout.outcome().await?, Outcome::Done(()));
+//!     assert_eq!(payout.outcome().await?, WorkflowOutcome::Done(()));
 //!     Ok(())
 //! }
 //! ```
@@ -55,6 +55,6 @@
 //! [manual]: https://docs.rs/crate/quorate/latest/source/docs/how-to/workflows.md
 
 pub use crate::workflow::{
-    AnySignal, Compensation, HistoryEntry, Outcome, Signal, Stage, Step, Steps, Workflow,
-    WorkflowActor, WorkflowRef, WorkflowStatus, Workflows,
+    AnySignal, Compensation, HistoryEntry, Signal, Stage, Step, Steps, Workflow, WorkflowActor,
+    WorkflowOutcome, WorkflowRef, WorkflowStatus, Workflows,
 };

@@ -59,7 +59,7 @@ pub struct LostAttempt {
 #[derive(Debug)]
 pub(super) struct Attempt {
     pub(super) config: RegionSet,
-    pub(super) step: Step,
+    pub(super) step: AttemptStep,
     /// Requests of the current step, with the time before the first byte was sent.
     pub(super) sent: BTreeMap<RegionName, (Request, Time)>,
     /// Regions that have not answered in the current step.
@@ -88,7 +88,7 @@ pub(super) struct Attempt {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum AttemptStep {
     Probing,
     DeclaringScope,
     LearningScope,

@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use crate::id::{Ballot, Epoch, ProcessId, RegionName, ResourceId, SingletonScope};
 
-use super::attempt::{Attempt, AttemptResult, LostAttempt, Step, WonAttempt};
+use super::attempt::{Attempt, AttemptResult, AttemptStep, LostAttempt, WonAttempt};
 use super::message::{Answer, ProbeResult, Reply, Request, RequestKind, Seq};
 use super::op::{Binding, GrantTerms, NameScope, Outcome, Refusal};
 use super::region_set::{RegionSet, majority};
@@ -134,7 +134,7 @@ impl Candidate {
         let released = follows.map_or(used_ballot, |it| it.ballot().next());
         self.attempt = Some(Attempt {
             config: config.clone(),
-            step: Step::Probing,
+            step: AttemptStep::Probing,
             sent: BTreeMap::new(),
             pending: BTreeSet::new(),
             agreed: BTreeMap::new(),
@@ -151,7 +151,10 @@ impl Candidate {
             ends_at: now,
             entropy,
         });
-        self.start_step(now, follows.map_or(Step::Probing, |_| Step::Accepting));
+        self.start_step(
+            now,
+            follows.map_or(AttemptStep::Probing, |_| AttemptStep::Accepting),
+        );
         self.decide(now);
     }
 
@@ -178,7 +181,7 @@ impl Candidate {
         }
         let sent = *sent;
         match (attempt.step, answer.reply) {
-            (Step::Probing, Reply::ProbeResults(results)) => {
+            (AttemptStep::Probing, Reply::ProbeResults(results)) => {
                 for ProbeResult {
                     promised,
                     live,
@@ -211,7 +214,7 @@ impl Candidate {
                 }
             }
             (
-                Step::DeclaringScope | Step::LearningScope,
+                AttemptStep::DeclaringScope | AttemptStep::LearningScope,
                 Reply::Outcome(Outcome::NameScope(name_scope)),
             ) => {
                 if Some(name_scope.kind) == kind {
@@ -223,10 +226,10 @@ impl Candidate {
             (_, Reply::Outcome(Outcome::Refused(Refusal::ScopeConflict(_)))) => {
                 attempt.scope_conflicts.insert(region.clone());
             }
-            (Step::Preparing, Reply::Outcome(Outcome::Promised { .. })) => {
+            (AttemptStep::Preparing, Reply::Outcome(Outcome::Promised { .. })) => {
                 attempt.agreed.insert(region.clone(), sent);
             }
-            (Step::Accepting, Reply::Outcome(Outcome::Accepted { saved, .. })) => {
+            (AttemptStep::Accepting, Reply::Outcome(Outcome::Accepted { saved, .. })) => {
                 attempt.agreed.insert(region.clone(), sent);
                 attempt.saved.insert(region.clone(), saved);
             }
@@ -301,7 +304,7 @@ impl Candidate {
     fn decide(&mut self, now: Time) {
         let Some(attempt) = &self.attempt else { return };
         let quorum = match attempt.step {
-            Step::DeclaringScope => majority(attempt.config.regions.len()),
+            AttemptStep::DeclaringScope => majority(attempt.config.regions.len()),
             _ => attempt.config.quorum(&self.resource),
         };
         if attempt.agreed.len() + attempt.pending.len() < quorum {
@@ -311,28 +314,32 @@ impl Candidate {
             return;
         }
         match attempt.step {
-            Step::Probing if !attempt.scope_chosen => self.start_step(now, Step::DeclaringScope),
-            Step::Probing if self.resource.scope.region().is_some() => {
-                self.start_step(now, Step::Accepting);
+            AttemptStep::Probing if !attempt.scope_chosen => {
+                self.start_step(now, AttemptStep::DeclaringScope)
             }
-            Step::DeclaringScope => self.start_step(now, Step::LearningScope),
-            Step::LearningScope => self.start_step(now, Step::Accepting),
-            Step::Probing => self.start_step(now, Step::Preparing),
-            Step::Preparing => {
+            AttemptStep::Probing if self.resource.scope.region().is_some() => {
+                self.start_step(now, AttemptStep::Accepting);
+            }
+            AttemptStep::DeclaringScope => self.start_step(now, AttemptStep::LearningScope),
+            AttemptStep::LearningScope => self.start_step(now, AttemptStep::Accepting),
+            AttemptStep::Probing => self.start_step(now, AttemptStep::Preparing),
+            AttemptStep::Preparing => {
                 let since = attempt.agreed.values().copied().min();
                 self.round_trip = since.map_or(self.round_trip, |since| now.since(since));
-                self.start_step(now, Step::Accepting);
+                self.start_step(now, AttemptStep::Accepting);
             }
-            Step::Accepting => self.finish_won(now, quorum),
+            AttemptStep::Accepting => self.finish_won(now, quorum),
         }
     }
 
-    fn start_step(&mut self, now: Time, step: Step) {
+    fn start_step(&mut self, now: Time, step: AttemptStep) {
         let Some(attempt) = &mut self.attempt else {
             return;
         };
         let version = attempt.config.version;
-        if matches!(step, Step::Preparing | Step::Accepting) && attempt.ballot.is_none() {
+        if matches!(step, AttemptStep::Preparing | AttemptStep::Accepting)
+            && attempt.ballot.is_none()
+        {
             let ballot = attempt.highest_ballot.max(attempt.config.floor()).next();
             (attempt.ballot, attempt.highest_ballot) = (Some(ballot), ballot);
         }
@@ -340,18 +347,18 @@ impl Candidate {
         let (term, resource) = (self.timing.term, &self.resource);
         let lock_delay = self.lock_delay;
         let kind = || match (step, resource.scope.region()) {
-            (Step::Probing, _) => RequestKind::Probe(vec![resource.clone()]),
-            (Step::DeclaringScope, _) => {
+            (AttemptStep::Probing, _) => RequestKind::Probe(vec![resource.clone()]),
+            (AttemptStep::DeclaringScope, _) => {
                 RequestKind::DeclareScope(resource.name.clone(), SingletonScope::Regional)
             }
-            (Step::LearningScope, _) => {
+            (AttemptStep::LearningScope, _) => {
                 RequestKind::LearnScope(resource.name.clone(), SingletonScope::Regional)
             }
-            (Step::Preparing, _) => RequestKind::Prepare {
+            (AttemptStep::Preparing, _) => RequestKind::Prepare {
                 resource: resource.clone(),
                 ballot,
             },
-            (Step::Accepting, None) => {
+            (AttemptStep::Accepting, None) => {
                 let terms = GrantTerms {
                     ballot,
                     epoch: Epoch::from(ballot),
@@ -363,7 +370,7 @@ impl Candidate {
                     terms,
                 }
             }
-            (Step::Accepting, Some(_)) => RequestKind::Claim {
+            (AttemptStep::Accepting, Some(_)) => RequestKind::Claim {
                 resource: resource.clone(),
                 ballot,
                 term,
@@ -371,7 +378,7 @@ impl Candidate {
             },
         };
         // The time limit counts from the Prepare. Sending the Accepts does not extend it.
-        let first = step != Step::Accepting || attempt.step != Step::Preparing;
+        let first = step != AttemptStep::Accepting || attempt.step != AttemptStep::Preparing;
         if first {
             attempt.ends_at = now.after(self.timing.attempt_timeout());
         }
@@ -387,7 +394,7 @@ impl Candidate {
             .iter()
             .map(|(region, group)| (region, *group));
         let asked: Vec<_> = match step {
-            Step::DeclaringScope => of_all.collect(),
+            AttemptStep::DeclaringScope => of_all.collect(),
             _ => attempt.config.voters(resource).collect(),
         };
         for (region, group) in asked {
@@ -409,7 +416,7 @@ impl Candidate {
             });
         }
         attempt.pending = attempt.sent.keys().cloned().collect();
-        if step == Step::Accepting {
+        if step == AttemptStep::Accepting {
             attempt.asked.clone_from(&attempt.pending);
         }
     }

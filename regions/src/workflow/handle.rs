@@ -32,7 +32,7 @@ pub struct WorkflowRef<I, O, E> {
 /// The end of a workflow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Outcome<O, E> {
+pub enum WorkflowOutcome<O, E> {
     /// The function has returned `Ok`.
     Done(O),
     /// The function has returned `Err`, and all compensations have ended.
@@ -141,12 +141,12 @@ impl<I: Storable, O: Storable, E: Storable> WorkflowRef<I, O, E> {
     ///
     /// # Cancel safety
     /// May be dropped at any time. The workflow goes on.
-    pub async fn outcome(&self) -> Result<Outcome<O, E>, HandlerError> {
+    pub async fn outcome(&self) -> Result<WorkflowOutcome<O, E>, HandlerError> {
         let end = last_event(&self.kind.actors, &self.actor).await?;
         Ok(match end {
-            HistoryEvent::Done { output } => Outcome::Done(self.read(&output, "output")?),
-            HistoryEvent::Failed { error } => Outcome::Failed(self.read(&error, "error")?),
-            _ => Outcome::Cancelled,
+            HistoryEvent::Done { output } => WorkflowOutcome::Done(self.read(&output, "output")?),
+            HistoryEvent::Failed { error } => WorkflowOutcome::Failed(self.read(&error, "error")?),
+            _ => WorkflowOutcome::Cancelled,
         })
     }
 

@@ -25,7 +25,7 @@ pub(crate) use self::actor::OPEN;
 pub use self::actor::WorkflowActor;
 pub(crate) use self::declaration::WorkflowCode;
 pub use self::declaration::{AnySignal, Signal, Workflow};
-pub use self::handle::{Outcome, WorkflowRef, Workflows};
+pub use self::handle::{WorkflowOutcome, WorkflowRef, Workflows};
 pub(crate) use self::history::Summary;
 pub use self::history::{Stage, WorkflowStatus};
 pub use self::shown::HistoryEntry;

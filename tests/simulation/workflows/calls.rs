@@ -2,7 +2,7 @@
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use quorate_regions::workflows::{Outcome, Steps};
+use quorate_regions::workflows::{Steps, WorkflowOutcome};
 use tokio::time::{Instant, sleep};
 
 use super::script::{
@@ -39,7 +39,10 @@ fn a_passing_error_is_repeated_for_days_and_any_other_is_the_reply() {
         FLAW.set(Flaw::Status(409));
         let refused = only(&cluster).workflows(SCRIPTS).get("b");
         refused.start(0).await??;
-        assert_eq!(outcome(&refused).await?, Outcome::Failed("409".to_owned()));
+        assert_eq!(
+            outcome(&refused).await?,
+            WorkflowOutcome::Failed("409".to_owned())
+        );
         assert_eq!(
             (balance(&cluster, "a").await?, balance(&cluster, "b").await?),
             (1, 0)
@@ -69,7 +72,7 @@ pub(super) async fn refused_turns() -> crate::Outcome {
         assert_eq!(balance(&cluster, id).await?, 0);
         if flaw == Flaw::LargeReply {
             script.cancel().await??;
-            assert_eq!(outcome(&script).await?, Outcome::Cancelled);
+            assert_eq!(outcome(&script).await?, WorkflowOutcome::Cancelled);
         } else {
             FLAW.set(Flaw::None);
             assert_eq!(outcome(&script).await?, done("done"));
@@ -96,7 +99,10 @@ fn a_compensation_that_fails_stalls_the_workflow_until_it_succeeds() {
             script.signal(GO, 0).await??;
         }
         assert!(script.status().await??.stage.has_ended());
-        assert_eq!(outcome(&script).await?, Outcome::Failed("no".to_owned()));
+        assert_eq!(
+            outcome(&script).await?,
+            WorkflowOutcome::Failed("no".to_owned())
+        );
         assert_eq!(balance(&cluster, "ann").await?, 1);
         Ok(())
     });

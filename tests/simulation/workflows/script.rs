@@ -10,7 +10,9 @@ use quorate::durable::{Effect, EffectAttempt, EffectError, GaveUp, Table};
 use quorate::testing::{Simulation, SimulationError};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
-use quorate_regions::workflows::{Outcome, Signal, Stage, Step, Steps, Workflow, WorkflowRef};
+use quorate_regions::workflows::{
+    Signal, Stage, Step, Steps, Workflow, WorkflowOutcome, WorkflowRef,
+};
 use tokio::time::{sleep, timeout};
 
 use crate::one_node::one_node;
@@ -157,15 +159,17 @@ pub(super) fn only(cluster: &TestCluster) -> &TestNode {
     cluster.node("east", 0)
 }
 
-pub(super) async fn outcome(script: &Script) -> Result<Outcome<String, String>, SimulationError> {
+pub(super) async fn outcome(
+    script: &Script,
+) -> Result<WorkflowOutcome<String, String>, SimulationError> {
     match timeout(200 * SECOND, script.outcome()).await {
         Ok(outcome) => Ok(outcome?),
         Err(_) => Err(format!("it has not ended: {:?}", script.status().await).into()),
     }
 }
 
-pub(super) fn done(text: &str) -> Outcome<String, String> {
-    Outcome::Done(text.to_owned())
+pub(super) fn done(text: &str) -> WorkflowOutcome<String, String> {
+    WorkflowOutcome::Done(text.to_owned())
 }
 
 /// Asserts that a workflow stalls within a few seconds, for a reason with this text.

@@ -4,7 +4,7 @@ use futures_util::future::join_all;
 use quorate::testing::SchemaReport;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::schema_check;
-use quorate_regions::workflows::{Outcome, Signal, Steps, Workflow};
+use quorate_regions::workflows::{Signal, Steps, Workflow, WorkflowOutcome};
 use tokio::time::sleep;
 
 use super::script::{
@@ -83,7 +83,10 @@ fn a_compensation_takes_back_what_an_earlier_version_has_done() {
         script.signal(GO, 0).await??;
         expect_stall(&script, "has lost its `undo`").await?;
         deploy(async |w| lend(w, 150, true).await);
-        assert_eq!(outcome(&script).await?, Outcome::Failed("no".to_owned()));
+        assert_eq!(
+            outcome(&script).await?,
+            WorkflowOutcome::Failed("no".to_owned())
+        );
         assert_eq!(ann.balance().await?, 1_000);
         Ok(())
     });
@@ -153,7 +156,7 @@ fn a_cancellation_of_a_stalled_workflow_wins_over_all_that_it_has_not_saved() {
             expect_stall(&script, "").await?;
             deploy(async |w| order(w, true).await);
             assert!(script.cancel().await??);
-            assert_eq!(outcome(&script).await?, Outcome::Cancelled);
+            assert_eq!(outcome(&script).await?, WorkflowOutcome::Cancelled);
             assert!(acts().ends_with(&format!("{id}, undo {id}")), "{}", acts());
         }
         Ok(())
@@ -217,7 +220,7 @@ fn a_workflow_past_a_limit_names_it_and_can_still_be_cancelled() {
         for (script, limit) in [(&long, "1000 steps"), (&wide, "256 KiB")] {
             expect_stall(script, limit).await?;
             script.cancel().await??;
-            assert_eq!(outcome(script).await?, Outcome::Cancelled);
+            assert_eq!(outcome(script).await?, WorkflowOutcome::Cancelled);
         }
         assert_eq!(acts(), "a, wide, undo a, undo wide");
         assert_eq!(only(&cluster).keyed(WALLETS).get("ann").balance().await?, 0);

@@ -5,7 +5,7 @@ use std::pin::pin;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use quorate_regions::prelude::*;
-use quorate_regions::workflows::{Outcome, Signal, Stage};
+use quorate_regions::workflows::{Signal, Stage, WorkflowOutcome};
 use tokio::time::sleep;
 
 use super::script::{
@@ -85,7 +85,7 @@ pub(super) async fn cancellation() -> crate::Outcome {
     .await?;
     sleep(3 * SECOND).await;
     assert!(script.cancel().await??);
-    assert_eq!(outcome(&script).await?, Outcome::Cancelled);
+    assert_eq!(outcome(&script).await?, WorkflowOutcome::Cancelled);
     assert_eq!(
         acts(),
         "a, b, slow, undo slow, undo b, undo a",
@@ -114,7 +114,7 @@ pub(super) async fn commit() -> crate::Outcome {
     assert!(!script.cancel().await??, "it is cancelled after its commit");
     assert_eq!(
         outcome(&script).await?,
-        Outcome::Failed("too late".to_owned())
+        WorkflowOutcome::Failed("too late".to_owned())
     );
     assert_eq!(acts(), "fast, slow, undo slow", "the acts differ");
     Ok(())
@@ -151,7 +151,7 @@ fn a_call_or_an_effect_that_was_refused_is_not_undone() {
         .await?;
         assert_eq!(
             outcome(&script).await?,
-            Outcome::Failed("not enough".to_owned())
+            WorkflowOutcome::Failed("not enough".to_owned())
         );
         let node = only(&cluster);
         assert_eq!(node.keyed(WALLETS).get("ann").balance().await?, 10);
@@ -210,7 +210,7 @@ fn a_waiting_workflow_leaves_the_memory_and_its_id_is_free_after_the_retention()
             .await?;
         assert!(script.start(1).await??);
         command(node, "workflows scripts a --cancel").await;
-        assert_eq!(outcome(&script).await?, Outcome::Cancelled);
+        assert_eq!(outcome(&script).await?, WorkflowOutcome::Cancelled);
         assert_eq!(problems(node).await, [""; 0]);
         Ok(())
     });

@@ -336,7 +336,7 @@ impl BoxOffice {
             };
             let is_done = match outcome {
                 Err(error) if error.status() == 404 && (is_restored || !is_started) => false,
-                outcome => outcome? == workflows::Outcome::Done(()),
+                outcome => outcome? == workflows::WorkflowOutcome::Done(()),
             };
             check_card(&number.to_string(), is_done, is_restored);
             if is_done {

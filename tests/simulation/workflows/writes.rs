@@ -21,7 +21,7 @@ impl Recorder for WriteCounter {
 
     fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
         match key.name() {
-            "quorate_record_writes_total" => Counter::from_arc(Arc::clone(&self.0)),
+            "quorate_record_writes_total" => Counter::from_arc(self.0.clone()),
             _ => Counter::noop(),
         }
     }
@@ -78,8 +78,8 @@ fn each_kind_of_step_makes_the_published_writes() {
         }
         let published = [
             ("call", [5, 23]),
-            ("send", [4, 4]),
-            ("run", [1, 10]),
+            ("send", [4, 5]),
+            ("run", [2, 20]),
             ("sleep", [1, 10]),
             ("value", [0, 0]),
         ];

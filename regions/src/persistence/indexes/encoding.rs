@@ -51,7 +51,7 @@ pub(super) struct FillRecord {
 }
 
 /// The three writes of an update, each of which waits for the confirmation of the one before.
-pub(super) type Steps = [RowChanges; 3];
+pub(super) type RowSteps = [RowChanges; 3];
 
 impl IndexId {
     pub(crate) fn of(name: &str, version: u32, schema: &str) -> Self {
@@ -102,7 +102,7 @@ impl RowList {
         self,
         new: &Self,
         actor: &str,
-        steps: &mut Steps,
+        steps: &mut RowSteps,
     ) -> Result<(), SaveError> {
         if self.rows == new.rows {
             return Ok(());
@@ -228,7 +228,7 @@ mod tests {
 
     #[test]
     fn rows_keep_their_bytes() {
-        let (mut list, mut steps) = (RowList::default(), Steps::default());
+        let (mut list, mut steps) = (RowList::default(), RowSteps::default());
         let mut values = Vec::new();
         push_value(&mut values, &[7]);
         list.add(IndexId(0xab), [(vec![0x21, 0xff], values)].into())

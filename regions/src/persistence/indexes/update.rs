@@ -12,7 +12,7 @@ use quorate::{SaveError, StoredState};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::encoding::{IndexId, RowList, Steps, decode};
+use super::encoding::{IndexId, RowList, RowSteps, decode};
 use super::state_of;
 use crate::backoff::Backoff;
 use crate::mutations::Mutation;
@@ -104,7 +104,7 @@ impl ShardRecords {
         // The states are read under the locks, or an older one could overwrite the rows of a newer.
         let records = self.confirmed_records(&keys, is_pass).await?;
         let lists = host.get(keys.iter().map(|it| RowList::key(it)).collect());
-        let (mut steps, mut failing, mut result) = (Steps::default(), BTreeSet::new(), Ok(()));
+        let (mut steps, mut failing, mut result) = (RowSteps::default(), BTreeSet::new(), Ok(()));
         for ((key, record), list) in keys.iter().zip(records).zip(lists.await?) {
             let new = self.rows_of_record(key, &record.unwrap_or_default(), &mut failing);
             let list: RowList = decode(list)?.unwrap_or_default();

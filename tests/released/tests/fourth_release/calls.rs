@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use quorate_regions::prelude::*;
-use quorate_regions::workflows::{Outcome, Steps, Workflow};
+use quorate_regions::workflows::{Steps, Workflow, WorkflowOutcome};
 use rustix::process::Signal;
 
 use crate::common::{PATIENCE, becomes};
@@ -45,7 +45,7 @@ async fn a_workflow_waits_for_format_6_and_then_makes_its_call_once() {
     for node in others {
         new.push(upgrade(node).await);
     }
-    assert_eq!(tip.outcome().await.ok(), Some(Outcome::Done(1)));
+    assert_eq!(tip.outcome().await.ok(), Some(WorkflowOutcome::Done(1)));
     join_all(new.into_iter().map(Cluster::leave)).await;
 }
 

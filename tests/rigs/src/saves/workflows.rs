@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use quorate_regions::prelude::*;
-use quorate_regions::workflows::{Outcome as Ending, Signal, Stage, Steps, Workflow};
+use quorate_regions::workflows::{Signal, Stage, Steps, Workflow, WorkflowOutcome};
 use tokio::time::sleep;
 
 use super::cluster::{Layout, PATIENCE, RunningCluster};
@@ -109,8 +109,8 @@ async fn long_chains(cluster: &RunningCluster) -> Outcome {
     Ok(())
 }
 
-fn expect(ending: &Ending<u32, String>, calls: u32) -> Outcome {
-    let is_right = *ending == Ending::Done(calls);
+fn expect(ending: &WorkflowOutcome<u32, String>, calls: u32) -> Outcome {
+    let is_right = *ending == WorkflowOutcome::Done(calls);
     Ok(is_right
         .then_some(())
         .ok_or(format!("a workflow ends with {ending:?}"))?)
