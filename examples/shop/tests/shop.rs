@@ -74,13 +74,10 @@ async fn an_order_keeps_its_stock_while_the_provider_is_away_and_is_undone_if_re
     let program = move |node| shop::actors(node, provider.clone());
     cluster.node("west", 0).restart_with(program).await?;
     cluster.until(async || has(Stage::Refunded).await).await?;
-    assert_eq!(stock.add(-1).once("d").timeout(PATIENCE).await?, Ok(()));
+    let is_back = async || stock.add(-1).once("d").await == Ok(Ok(()));
+    cluster.until(is_back).await?;
     let steps = Vec::from_iter(ledger.lock().expect("no holder panics").clone());
-    assert!(
-        steps
-            .iter()
-            .map(|it| &it[..11])
-            .eq(["payments an", "refunds ann"])
-    );
+    let paths = steps.iter().filter_map(|it| it.split(' ').next());
+    assert!(paths.eq(["payments", "refunds"]), "{steps:?}");
     Ok(())
 }

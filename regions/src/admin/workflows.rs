@@ -1,7 +1,6 @@
 //! Answers about workflows: those that have not ended, the history of one, and its cancellation.
 
 use quorate::message;
-use serde::{Deserialize, Serialize};
 
 use super::node::{AdminNode, AdminReply, NOT_FOUND};
 use super::records::full_name;
@@ -22,7 +21,8 @@ pub(crate) enum WorkflowRequest {
 }
 
 /// A workflow that had not ended a moment ago. Times are milliseconds since 1970.
-#[derive(Serialize, Deserialize)]
+#[cfg(any(feature = "cli", feature = "workflows"))]
+#[derive(serde::Serialize, serde::Deserialize)]
 pub(crate) struct JsonWorkflow {
     pub(crate) id: String,
     pub(crate) stage: String,
@@ -32,7 +32,8 @@ pub(crate) struct JsonWorkflow {
 }
 
 /// One entry of a history.
-#[derive(Serialize, Deserialize)]
+#[cfg(any(feature = "cli", feature = "workflows"))]
+#[derive(serde::Serialize, serde::Deserialize)]
 pub(crate) struct JsonEvent {
     pub(crate) at: u64,
     pub(crate) event: String,

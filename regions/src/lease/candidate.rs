@@ -315,7 +315,7 @@ impl Candidate {
         }
         match attempt.step {
             AttemptStep::Probing if !attempt.scope_chosen => {
-                self.start_step(now, AttemptStep::DeclaringScope)
+                self.start_step(now, AttemptStep::DeclaringScope);
             }
             AttemptStep::Probing if self.resource.scope.region().is_some() => {
                 self.start_step(now, AttemptStep::Accepting);

@@ -114,10 +114,7 @@ impl<A: Actor> Saving<'_, A> {
     }
 }
 
-impl<M: Method> Request<'_, M>
-where
-    M::Actor: Autosaved,
-{
+impl<M: Method> Request<'_, M> {
     /// Makes this a *durable call*: a [durable message](Saving::send) whose reply is given to a
     /// method of the sender, as in `cx.send(wallet.hold(cents).then(Self::held)).stage()`.
     ///
@@ -134,6 +131,7 @@ where
     pub fn then<A: Actor, F, Form>(self, _method: F) -> DurableCall<A, M>
     where
         F: MethodTaking<A, (M::Reply,), Form>,
+        M::Actor: Autosaved,
         M::Reply: Message,
     {
         let callback = Callback::of::<A, F>(<M::Reply>::SCHEMA);
@@ -152,6 +150,7 @@ where
     pub fn then_with<A: Actor, V: Message, F, Form>(self, value: V, _method: F) -> DurableCall<A, M>
     where
         F: MethodTaking<A, (V, M::Reply), Form>,
+        M::Actor: Autosaved,
         M::Reply: Message,
     {
         let callback = Callback::of::<A, F>(<M::Reply>::SCHEMA).and_then(|it| it.passing(&value));
