@@ -8,9 +8,11 @@ use super::role::Right;
 /// The beginning of the wire name of each internal actor.
 const INTERNAL: &str = "quorate-regions::";
 
-/// Returns the name of an internal actor's type; `None` for an actor of the program.
+/// Returns the name of an internal actor's type; `None` for an actor of the program, such as the
+/// one that runs a workflow.
 pub(super) fn internal_type(wire_name: &str) -> Option<&str> {
-    wire_name.strip_prefix(INTERNAL)
+    let name = wire_name.strip_prefix(INTERNAL)?;
+    (name != "Workflow").then_some(name)
 }
 
 pub(super) fn right_of(actor: &str, method: &str) -> Right {

@@ -133,20 +133,20 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
 
     for node in [0, 1, 2] {
         let old = nodes[node].take().expect("each node is upgraded once");
-        // A leader of the later release changes to version 5, which this release knows too.
+        // A leader of the later release changes to version 6, which this release knows too.
         let formats = old.leave().await;
-        assert!(formats.iter().all(|it| it == "5"), "{formats:?}");
+        assert!(formats.iter().all(|it| it == "6"), "{formats:?}");
         let mut new = Node::start(&config(node), true);
         let is_last = node == 2;
         if !is_last {
-            assert!(matches!(&*new.next_format().await, "4" | "5"));
+            assert!(matches!(&*new.next_format().await, "4" | "6"));
         }
         call().await.expect("the singleton runs on");
         nodes[node] = Some(new);
     }
     for node in nodes.iter_mut().flatten() {
         // The last node may start before or after the change.
-        while node.next_format().await != "7" {}
+        while node.next_format().await != "8" {}
     }
     call().await.expect("the singleton runs on");
 
@@ -156,7 +156,7 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
     let (status, errors) = old.0.ended().await;
     assert!(!status.success());
     assert!(
-        errors.contains("has values of format version 7, and this release reads 1 to 5"),
+        errors.contains("has values of format version 8, and this release reads 1 to 6"),
         "{errors}"
     );
     call().await.expect("two nodes are a majority");

@@ -8,7 +8,7 @@ use quorate_regions::generate_secret;
 use quorate_regions::workflows::{Steps, Workflow};
 use tests::three_regions::until;
 
-use super::{DENIED, PURSES, ROLES, Site};
+use super::{DENIED, PURSES, ROLES, Site, is_denied};
 
 const VIEW: &str = "viewer backup operator";
 const READ: &str = "backup operator";
@@ -68,8 +68,12 @@ async fn each_role_may_use_its_commands_and_no_others() {
     let site = Site::new();
     let start = site.start_with(|node| node.workflow(NAPS, nap));
     let (cluster, ()) = tokio::join!(start, site.issue_roles());
-    let nap = cluster.workflows(NAPS).get("first");
-    until("a start", async || nap.start(()).await.ok()?.ok()).await;
+    let (client, viewer) = (site.client("client").await, site.client("viewer").await);
+    let nap = client.workflows(NAPS).get("first");
+    until("a start", async || nap.start(()).once("a").await.ok()?.ok()).await;
+    assert!(is_denied(
+        &viewer.workflows(NAPS).get("first").cancel().await
+    ));
     // The node keeps no journal, so `archive run` ends for each role.
     let (folder, key) = (site.path(""), site.write("key", &generate_secret()));
     let site = site.with(|it| it.set("archive.url", folder).set("archive.key_file", key));

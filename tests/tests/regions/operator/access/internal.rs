@@ -55,8 +55,8 @@ decisions! {
         "viewer backup operator": status moves plan metrics records,
         "backup operator": tree backup,
         // The handlers of these decide, as `commands` and the test of unsent messages show.
-        "client viewer backup operator": keys state request_state unsent drain force_drain hand_off
-            retire move_records change_regions set_scope act_on_key unrevoke,
+        "client viewer backup operator": keys state request_state unsent workflows drain force_drain
+            hand_off retire move_records change_regions set_scope act_on_key unrevoke,
         "": own_plan disk retire_own unreached own_state,
     }
     Shard "quorate-regions::Shard" "purses.shard-0" {
@@ -159,6 +159,8 @@ fn each_method_of_an_internal_actor_has_a_decision() {
         &mut found,
     );
     found.retain(|(actor, _)| !OF_NODES.contains(&actor.as_str()));
+    // It counts as an actor of the program, as `commands` shows.
+    found.retain(|(actor, _)| actor != "quorate-regions::Workflow");
     let decided = DECIDED.iter().map(|it| (it.0.to_owned(), it.1.to_owned()));
     assert_eq!(found, decided.collect());
 }
