@@ -261,7 +261,7 @@ pub enum Mutation {
     TrustsBaseEarly,
     /// A workflow goes on although its function no longer reaches a saved step (breaks Y2).
     MissesLostSteps,
-    /// Makes the step ready that has begun first, and not ended first (breaks Y3).
+    /// Decides a race by the beginnings of the steps, and not by their ends (breaks Y3).
     RacesByBeginning,
     /// All effects of a workflow have the same key (breaks Y5).
     KeyLacksStep,

@@ -119,7 +119,7 @@ impl Cart {
         if let Ok((number, _)) = answer
             && let Some(order) = self.0.order(number)
         {
-            order.start(number, false, cx); // It may be paid already, so it needs no stock.
+            order.start(number, false, cx); // The order may be paid, so stock must not refuse it.
         }
     }
 

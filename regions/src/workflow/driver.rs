@@ -169,7 +169,7 @@ impl Futures {
         if let Some(Poll::Ready(end)) = polled {
             let mut replay = run.replay.borrow_mut();
             let end = match end {
-                // The request was answered before any write had this end (Y9).
+                // A saved cancellation wins over an end that no write has recorded (Y9).
                 Ok(HistoryEvent::Done { .. }) | Err(_) if replay.cancel.is_some() => {
                     HistoryEvent::Cancelled
                 }

@@ -59,9 +59,9 @@ struct StepProgress {
     name: String,
     /// Set until the step is reached. The error is a reason for a stall.
     start: Option<StepStart>,
-    /// The compensation to save with the step, until then.
+    /// The compensation to save with the beginning of the step.
     undo: Option<SavedUndo>,
-    /// Set from then on, until the function has taken the answer.
+    /// Set from when the step is reached until the function has taken its answer.
     open: Option<usize>,
 }
 

@@ -146,7 +146,7 @@ impl Steps {
     /// cancellation from here on.
     pub fn commit(&self) {
         let mut replay = self.0.replay.borrow_mut();
-        // A request is saved only if no write had come to this point (Y9).
+        // A saved cancellation wins over a commit that no write has recorded (Y9).
         if replay.cancel.is_none() {
             replay.is_committed = !Mutation::CancelsAfterCommit.is_planted();
             drop(replay);
