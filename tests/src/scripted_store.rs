@@ -1,12 +1,13 @@
 //! A store whose saves fail, take time or wait as a test says.
 //!
-//! Like the store of a user, it has no rows. Its clock is tokio's, so a test moves the clock by
-//! letting virtual time pass.
+//! Like the store of a user, it has no rows by default. Its clock is tokio's, so a test moves the
+//! clock by letting virtual time pass.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use quorate::host::RowStore;
 use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
@@ -23,6 +24,8 @@ pub struct ScriptedStore {
     pub bytes_max: Option<usize>,
     /// Whether the store claims that its owner starts the actor for a reminder.
     pub wakes_actor: bool,
+    /// Whether the store has rows, whose writes follow no script.
+    pub has_rows: bool,
     script: Arc<Mutex<Script>>,
 }
 
@@ -129,5 +132,9 @@ impl StateStore for ScriptedStore {
 
     fn wakes_actor(&self) -> bool {
         self.wakes_actor
+    }
+
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        self.memory.rows().filter(|_| self.has_rows)
     }
 }

@@ -13,6 +13,7 @@
 mod autosaved;
 mod effect_feeds;
 mod effect_limits;
+mod effect_progress;
 mod effects;
 mod field;
 pub mod once;

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
@@ -88,6 +89,8 @@ pub struct StreamingRun<P, O>(UnsavedEffect, PhantomData<fn(P, O)>);
 /// The items of one attempt of a [`StreamingEffect`]: those that are saved, and the way for more.
 pub struct Progress<P> {
     saved: Vec<P>,
+    /// Whether the attempt has asked for the saved items. No other memory depends on this flag.
+    has_read: AtomicBool,
     sender: mpsc::Sender<P>,
 }
 
@@ -140,6 +143,7 @@ impl<P: Send> Progress<P> {
     /// Returns the items of earlier attempts that the actor has saved. This attempt must go on
     /// after the last of them.
     pub fn saved(&self) -> &[P] {
+        self.has_read.store(true, Ordering::Relaxed);
         &self.saved
     }
 
@@ -148,7 +152,15 @@ impl<P: Send> Progress<P> {
     ///
     /// # Errors
     /// The attempt has ended.
+    ///
+    /// # Panics
+    /// If the attempt has not called [`saved`](Self::saved), also if it is the first one. Such a
+    /// function would double its items after each failure.
     pub fn send(&self, item: P) -> impl Future<Output = Result<(), EffectError>> + Send {
+        assert!(
+            self.has_read.load(Ordering::Relaxed),
+            "a later attempt would send its items twice; call `progress.saved()`, and go on after those items"
+        );
         let sender = &self.sender;
         async move { (sender.send(item).await).map_err(|_| EffectError::transient(SUPERSEDED)) }
     }
@@ -187,7 +199,12 @@ impl EffectFunction {
             }
             let ((attempt, input), (sender, items)) =
                 (batch.swap_remove(0), mpsc::channel(ITEMS_MAX));
-            let work = function.clone()(attempt, input, Progress { saved, sender });
+            let progress = Progress {
+                saved,
+                has_read: AtomicBool::new(false),
+                sender,
+            };
+            let work = function.clone()(attempt, input, progress);
             Ok(Box::pin(
                 async move { answer(run(work, items, route).await?) },
             ))

@@ -1,0 +1,127 @@
+//! A cancellation leaves other effects alone, and an attempt goes on after the items that are
+//! really saved (F12, F13).
+
+use std::future::pending;
+use std::time::Duration;
+
+use quorate::durable::{Effect, EffectError, StreamingEffect};
+use quorate::prelude::*;
+use quorate::testing::Log;
+use tests::scripted_store::ScriptedStore;
+use tokio::time::sleep;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+static FEED: Effect<u32> = Effect::new("feed").in_order();
+static COUNT: StreamingEffect<(), u32> = Effect::new("count").timeout(SECOND).streaming();
+
+#[actor]
+struct Clerk(#[autosaved] Vec<u32>);
+
+#[actor]
+impl Clerk {
+    pub fn feed(&mut self, numbers: Vec<u32>, cx: &mut Context<Self>) {
+        for number in numbers {
+            cx.run(FEED.with(number).named(number.to_string())).stage();
+        }
+    }
+
+    pub fn cancel(&mut self, number: u32, cx: &mut Context<Self>) {
+        cx.cancel_effect(&number.to_string()).stage();
+    }
+
+    pub fn count(&mut self, cx: &mut Context<Self>) {
+        cx.run(COUNT.with(()).items(Self::counted)).stage();
+    }
+
+    pub fn counted(&mut self, numbers: Vec<u32>) {
+        self.0.extend(numbers);
+    }
+
+    pub fn numbers(&self) -> Vec<u32> {
+        self.0.clone()
+    }
+}
+
+async fn clerk(system: &System) -> (ActorRef<Clerk>, ScriptedStore) {
+    let mut store = ScriptedStore::default();
+    store.has_rows = true;
+    let clerk = system.spawn(Clerk::spec().store(store.clone())).await;
+    (clerk.unwrap(), store)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cancellation_repeats_no_other_effect_of_the_same_batch() {
+    let (system, batches) = (System::new("office"), Log::<Vec<u32>>::default());
+    let begun = batches.clone();
+    system.effect_batches(FEED, 50, async move |batch| {
+        begun.add(batch.into_iter().map(|it| it.1).collect::<Vec<_>>());
+        sleep(2 * SECOND).await;
+        Ok(())
+    });
+    let (clerk, _) = clerk(&system).await;
+    clerk.feed(vec![1, 2]).await.unwrap();
+    sleep(SECOND).await;
+    clerk.cancel(1).await.unwrap();
+    sleep(60 * SECOND).await;
+    assert_eq!(batches.all(), [[1, 2]]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_effect_behind_a_cancelled_one_begins_without_its_pause() {
+    let (system, done) = (System::new("office"), Log::<u32>::default());
+    let taken = done.clone();
+    system.effect(FEED, async move |_, number| {
+        if number == 1 {
+            return Err(EffectError::transient("not now"));
+        }
+        taken.add(number);
+        Ok(())
+    });
+    let (clerk, _) = clerk(&system).await;
+    clerk.feed(vec![1, 2]).await.unwrap();
+    sleep(600 * SECOND).await;
+    assert_eq!(done.all(), [0; 0]);
+    clerk.cancel(1).await.unwrap();
+    sleep(SECOND / 10).await;
+    assert_eq!(done.all(), [2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_attempt_learns_of_no_item_whose_write_may_still_fail() {
+    let (system, attempts) = (System::new("office"), Log::<Vec<u32>>::default());
+    let seen = attempts.clone();
+    system.streaming_effect(COUNT, async move |_, (), progress| {
+        seen.add(progress.saved().to_vec());
+        sleep(SECOND / 2).await;
+        if progress.saved().is_empty() {
+            progress.send(7).await?;
+        }
+        pending().await
+    });
+    let (clerk, store) = clerk(&system).await;
+    clerk.count().await.unwrap();
+    store.hold();
+    sleep(3 * SECOND).await;
+    let early = attempts.all();
+    assert!(early.len() > 1 && early.concat().is_empty(), "{early:?}");
+    store.end_oldest(Ok(())).await;
+    sleep(10 * SECOND).await;
+    assert_eq!(attempts.all().last(), Some(&vec![7]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_function_that_ignores_the_saved_items_sends_none() {
+    let (system, attempts) = (System::new("office"), Log::<()>::default());
+    let begun = attempts.clone();
+    system.streaming_effect(COUNT, async move |_, (), progress| {
+        begun.add(());
+        progress.send(7).await?;
+        Err(EffectError::transient("the connection broke"))
+    });
+    let (clerk, _) = clerk(&system).await;
+    clerk.count().await.unwrap();
+    sleep(10 * SECOND).await;
+    assert!(attempts.all().len() > 1);
+    assert_eq!(clerk.numbers().await, Ok(Vec::new()));
+}
