@@ -197,6 +197,7 @@ impl WorkflowActor {
         self.summary.refused.retain(|it| it.step != step);
         match answer {
             Ok(answer) => {
+                self.summary.open_steps.retain(|it| *it != step);
                 self.write(Some(HistoryEvent::Ended { step, answer }), false, cx)
                     .await;
             }

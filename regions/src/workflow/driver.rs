@@ -28,8 +28,8 @@ const POLLS_MAX: usize = 100 * ALL_STEPS_MAX;
 /// The most open steps that a summary names.
 const OPEN_STEPS_MAX: usize = 8;
 const NO_STEP: &str = "its function awaits something that is no step";
-const NO_TOKIO: &str =
-    "its function uses a timer, a socket, a file or a task of tokio; use `w.sleep`, or an effect";
+const NO_TOKIO: &str = "its function uses a timer, a socket, a file or a task of tokio, or a \
+    subscription such as `outcome()`; use `w.sleep`, an effect or a signal";
 
 /// All that follows from an event, beside the new entries of the history.
 pub(super) struct WritePlan {

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{self, Poll};
 
-use quorate::host::{Autosaved, EncodedMessage, UnsavedEffect, read_any};
+use quorate::host::{Autosaved, EncodedMessage, Schema, UnsavedEffect, read_any};
 use quorate::message::Storable;
 use quorate::{EffectRun, Method, Request, StoredState, System};
 
@@ -131,7 +131,32 @@ impl<T> Step<T> {
     ///
     /// Its arguments are saved with this step, so a later version takes back what was really done.
     /// A compensation must succeed. After an `Err`, the workflow stalls and makes it again.
-    pub fn undo(mut self, compensation: impl Compensation) -> Self {
+    ///
+    /// A `bool` or an `Option`, also within an `Ok`, does not say whether its step has changed
+    /// anything. So this does not compile:
+    ///
+    /// ```compile_fail,E0080
+    /// use quorate::durable::Effect;
+    /// use quorate_regions::workflows::Steps;
+    ///
+    /// static HOLD: Effect<u32, bool> = Effect::new("hold");
+    /// static RELEASE: Effect<u32> = Effect::new("release");
+    ///
+    /// fn hold(w: &Steps, seat: u32) -> impl Future {
+    ///     w.run("hold", HOLD.with(seat)).undo(RELEASE.with(seat))
+    /// }
+    /// # std::hint::black_box(hold as fn(_, _) -> _);
+    /// ```
+    pub fn undo(mut self, compensation: impl Compensation) -> Self
+    where
+        T: Storable,
+    {
+        const {
+            assert!(
+                !may_hide_refusal(T::STORED_SCHEMA),
+                "`undo` would also take back a step that answers `false` or `None`; return a refusal as an `Err`, or decide in `undo_with`"
+            );
+        }
         let (step, mut start) = (self.progress.name.clone(), compensation.into_work().0);
         self.progress.undo = start.as_mut().ok().and_then(|(kind, work)| {
             let StoredState { shape, bytes } = work.arguments_mut()?.clone();
@@ -282,6 +307,18 @@ impl Run {
             (&replay.steps[index].kind, replay.answer(index)),
             (_, Some(StepAnswer::Abandoned)) | (StepKind::Call { .. }, Some(StepAnswer::Error(_)))
         )
+    }
+}
+
+/// Returns whether an answer of this type may be a refusal that is no `Err`.
+const fn may_hide_refusal(answer: &Schema) -> bool {
+    match answer {
+        Schema::Word(word) => matches!(word.as_bytes(), b"bool"),
+        Schema::Of(word, [value, ..]) => match word.as_bytes() {
+            b"result" => may_hide_refusal(value),
+            word => matches!(word, b"option"),
+        },
+        _ => false,
     }
 }
 

@@ -106,6 +106,7 @@ fn work_that_is_no_step_stalls_the_workflow_before_it_happens() {
                 "timer" => {
                     tokio::select! { () = sleep(SECOND) => {}, _ = w.wait("go", GO, DAY) => {} }
                 }
+                "outcome" => drop(w.workflows(SCRIPTS).get("a").outcome().await),
                 "pending" => std::future::pending().await,
                 "twice" => drop((w.sleep("nap", SECOND).await, w.sleep("nap", SECOND).await)),
                 "large" => return Ok("x".repeat(70_000)),
@@ -122,6 +123,7 @@ fn work_that_is_no_step_stalls_the_workflow_before_it_happens() {
             ("task", tokio),
             ("file", tokio),
             ("timer", tokio),
+            ("outcome", "`outcome()`"),
             ("pending", "no step"),
             ("twice", "two steps are named \"nap\""),
             ("large", "more than 64 KiB"),

@@ -33,7 +33,7 @@ use crate::storage::{Change, SaveError};
 /// An actor whose struct has an `#[autosaved]` field.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` has no `#[autosaved]` field",
-    note = "write `#[autosaved]` at the field of the struct, or save by hand with `.await`"
+    note = "write `#[autosaved]` at the field of the struct"
 )]
 pub trait Autosaved: Actor {}
 
