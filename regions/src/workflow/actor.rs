@@ -24,7 +24,8 @@ use crate::records::WallTime;
 use crate::report::{OVERDUE_CALL, STALLED_WORKFLOW};
 use crate::sharding::Index;
 
-static HISTORY: Table<u64, Entry> = Table::new("history");
+/// Has one row for each write, because a start of the actor pays mostly for the number of rows.
+static HISTORY: Table<u64, Vec<Entry>> = Table::new("history");
 /// Has a row for each workflow that has not ended. Its key is 1 if it has stalled, and else 0.
 pub(crate) static OPEN: Index<u8, ()> = Index::new("open");
 
@@ -61,8 +62,9 @@ pub struct WorkflowActor {
 impl WorkflowActor {
     #[init]
     async fn load(code: Arc<WorkflowCode>, cx: &mut Context<Self>) -> Result<Self, ReadError> {
-        let entries = cx.range(HISTORY, ..).collect().await?;
-        let history = entries.into_iter().map(|it| it.1).collect();
+        // With a limit, the first page is already a large one.
+        let rows = cx.range(HISTORY, ..).limit(usize::MAX).collect().await?;
+        let history = rows.into_iter().flat_map(|it| it.1).collect();
         Ok(Self {
             summary: Summary::default(),
             history,
@@ -77,7 +79,7 @@ impl WorkflowActor {
     ) -> Result<bool, HandlerError> {
         let input = input.map_err(|why| HandlerError::new(413, format!("the input {why}")))?;
         if let Some(HistoryEvent::Started { input: first }) =
-            self.saved(cx).first().map(|it| &it.event)
+            self.saved().first().map(|it| &it.event)
         {
             let json = |it| (self.code.input_as_json)(cx.system(), it, self.code.settings.name);
             if *first == input || json(first).is_some_and(|it| Some(it) == json(&input)) {
@@ -105,10 +107,10 @@ impl WorkflowActor {
             let why = format!("the workflow takes no signal `{signal}`; add it by `.signals(..)`");
             return Err(HandlerError::new(400, why));
         }
-        if self.status(cx)?.stage.has_ended() {
+        if self.status()?.stage.has_ended() {
             return Ok(false);
         }
-        let events = self.saved(cx).iter().map(|it| &it.event);
+        let events = self.saved().iter().map(|it| &it.event);
         let signals = events
             .clone()
             .filter(|it| matches!(it, HistoryEvent::Signalled { .. }));
@@ -124,19 +126,19 @@ impl WorkflowActor {
     }
 
     pub(crate) async fn cancel(&mut self, cx: &mut Context<Self>) -> Result<bool, HandlerError> {
-        if self.status(cx)?.stage.has_ended() || self.summary.is_committed {
+        if self.status()?.stage.has_ended() || self.summary.is_committed {
             return Ok(false);
         }
         let is_request = |it: &Entry| matches!(it.event, HistoryEvent::CancelRequested);
-        if !self.saved(cx).iter().any(is_request) {
+        if !self.saved().iter().any(is_request) {
             self.write(Some(HistoryEvent::CancelRequested), false, cx)
                 .await;
         }
         Ok(true)
     }
 
-    pub(crate) fn status(&self, cx: &mut Context<Self>) -> Result<WorkflowStatus, HandlerError> {
-        if self.saved(cx).is_empty() {
+    pub(crate) fn status(&self) -> Result<WorkflowStatus, HandlerError> {
+        if self.saved().is_empty() {
             return Err(HandlerError::new(404, NO_WORKFLOW));
         }
         Ok(WorkflowStatus {
@@ -147,13 +149,9 @@ impl WorkflowActor {
     }
 
     /// Returns the entries after so many. Only the page after the last one is empty.
-    pub(crate) fn history_page(
-        &self,
-        skipped: u64,
-        cx: &mut Context<Self>,
-    ) -> Result<Vec<HistoryEntry>, HandlerError> {
-        self.status(cx)?;
-        let (history, mut bytes) = (self.saved(cx), 0);
+    pub(crate) fn history_page(&self, skipped: u64) -> Result<Vec<HistoryEntry>, HandlerError> {
+        self.status()?;
+        let (history, mut bytes) = (self.saved(), 0);
         let entries = history
             .iter()
             .skip(skipped as usize)
@@ -166,7 +164,11 @@ impl WorkflowActor {
         Ok(page.collect())
     }
 
-    pub(crate) async fn events(&self, after: Position, cx: &mut Context<Self>) -> Events<Entry> {
+    pub(crate) async fn events(
+        &self,
+        after: Position,
+        cx: &mut Context<Self>,
+    ) -> Events<Vec<Entry>> {
         match cx.last_number(HISTORY) {
             0 => Events::refused(NO_WORKFLOW),
             last => cx.events(HISTORY, after, last).await,
@@ -181,7 +183,7 @@ impl WorkflowActor {
     ) {
         let (started_at, step) = step;
         let Some(must_succeed) = self
-            .open_step(&step, cx)
+            .open_step(&step)
             .filter(|_| started_at == self.summary.started_at)
         else {
             return;
@@ -216,7 +218,7 @@ impl WorkflowActor {
     pub(crate) async fn wake(&mut self, cx: &mut Context<Self>) {
         if self.summary.stage.has_ended() {
             cx.forget().stage();
-        } else if !self.saved(cx).is_empty() {
+        } else if !self.saved().is_empty() {
             self.write(None, true, cx).await;
         }
     }
@@ -225,13 +227,13 @@ impl WorkflowActor {
 const NO_WORKFLOW: &str = "there is no workflow with this id";
 
 impl WorkflowActor {
-    fn saved(&self, cx: &Context<Self>) -> &[Entry] {
-        &self.history[..self.history.len().min(cx.last_number(HISTORY) as usize)]
+    fn saved(&self) -> &[Entry] {
+        &self.history[..self.history.len().min(self.summary.entries as usize)]
     }
 
     /// Returns whether a call or an effect must succeed, if it has begun and has not ended.
-    fn open_step(&self, name: &str, cx: &Context<Self>) -> Option<bool> {
-        let last = self.saved(cx).iter().map(|it| &it.event).rfind(|event| {
+    fn open_step(&self, name: &str) -> Option<bool> {
+        let last = self.saved().iter().map(|it| &it.event).rfind(|event| {
             matches!(event, HistoryEvent::Began { step, .. } | HistoryEvent::Ended { step, .. } if step == name)
         });
         match last? {
@@ -247,7 +249,7 @@ impl WorkflowActor {
     /// `repeats` says that the refused steps are made again.
     async fn write(&mut self, event: Option<HistoryEvent>, repeats: bool, cx: &mut Context<Self>) {
         let (now, name) = (now(cx), self.code.settings.name);
-        self.history.truncate(self.saved(cx).len());
+        self.history.truncate(self.saved().len());
         self.history
             .extend(event.map(|event| Entry { at: now, event }));
         let with_event = self.history.len();
@@ -269,8 +271,7 @@ impl WorkflowActor {
         let _span = span.enter();
         if let Err(why) = planned.and_then(|it| self.stage_plan(it, now, cx)) {
             self.history.truncate(with_event);
-            let (reminder, due) = self.stall(why, now);
-            self.stage_entries(cx).stage();
+            let (reminder, due) = self.stall(why, now, cx);
             self.remind(reminder, Some(due), cx);
         }
     }
@@ -301,8 +302,9 @@ impl WorkflowActor {
             repeated.push(step);
         }
         saving.checked().map_err(reason)?.stage();
+        self.summary.entries = self.history.len() as u64;
         let mut refused = std::mem::take(&mut self.summary.refused);
-        refused.retain(|it| self.open_step(&it.step, cx).is_some());
+        refused.retain(|it| self.open_step(&it.step).is_some());
         for it in &mut refused {
             it.is_repeated |= repeated.contains(&it.step);
         }
@@ -312,11 +314,7 @@ impl WorkflowActor {
         (summary.stage, summary.is_committed) = (plan.stage, plan.is_committed);
         summary.stall.take_if(|_| refusal.is_none());
         let (reminder, due) = match (refusal, plan.oldest_call) {
-            (Some(why), _) => {
-                let stalled = self.stall(why, now);
-                self.stage_entries(cx).stage();
-                stalled
-            }
+            (Some(why), _) => self.stall(why, now, cx),
             _ if plan.stage.has_ended() => (
                 WAKE.to_owned(),
                 WallTime(now).after(self.code.settings.keep_for).0,
@@ -335,8 +333,8 @@ impl WorkflowActor {
         Ok(())
     }
 
-    /// Notes a stall. Returns the name and the time of the reminder for the next try.
-    fn stall(&mut self, why: String, now: u64) -> (String, u64) {
+    /// Stages a stall. Returns the name and the time of the reminder for the next try.
+    fn stall(&mut self, why: String, now: u64, cx: &mut Context<Self>) -> (String, u64) {
         let (why, before) = (shortened(why), self.summary.stall.take());
         let stalls = self
             .history
@@ -346,6 +344,8 @@ impl WorkflowActor {
             let event = HistoryEvent::Stalled { why: why.clone() };
             self.history.push(Entry { at: now, event });
         }
+        self.stage_entries(cx).stage();
+        self.summary.entries = self.history.len() as u64;
         let (since, reminder) = (
             before.map_or(now, |it| it.1),
             format!("{STALLED_WORKFLOW}{why}"),
@@ -361,10 +361,11 @@ impl WorkflowActor {
 
     /// Returns the write of the entries that the table lacks.
     fn stage_entries<'c>(&self, cx: &'c mut Context<Self>) -> Saving<'c, Self> {
-        let new = &self.history[self.saved(cx).len()..];
         let saving = cx.cancel_reminder(&self.summary.reminder);
-        new.iter()
-            .fold(saving, |saving, entry| saving.append(HISTORY, entry))
+        match &self.history[self.saved().len()..] {
+            [] => saving,
+            new => saving.append(HISTORY, &new.to_vec()),
+        }
     }
 
     fn remind(&mut self, name: String, due: Option<u64>, cx: &mut Context<Self>) {

@@ -177,13 +177,13 @@ fn last_event<'a>(
         loop {
             let events = system.subscribe(actor, Position::last(1), |it, at| it.events(at));
             let mut events = events.await.map_err(failed)?;
-            while let Some(entry) = events.next().await {
-                match entry.map(|it| it.1.event) {
-                    Ok(
+            while let Some(row) = events.next().await {
+                match row.map(|(_, mut entries)| entries.pop().map(|it| it.event)) {
+                    Ok(Some(
                         end @ (HistoryEvent::Done { .. }
                         | HistoryEvent::Failed { .. }
                         | HistoryEvent::Cancelled),
-                    ) => return Ok(end),
+                    )) => return Ok(end),
                     Ok(_) => {}
                     Err(SubscriptionError::Replaced) => break,
                     Err(error) => return Err(failed(error)),

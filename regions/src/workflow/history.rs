@@ -105,6 +105,8 @@ pub enum StepAnswer {
 pub struct Summary {
     pub(crate) stage: Stage,
     pub(crate) started_at: u64,
+    /// The number of entries in the history.
+    pub(super) entries: u64,
     /// The names of the first steps that the workflow waits for.
     pub(crate) open_steps: Vec<String>,
     /// The reason why the workflow has stalled, and the time.
