@@ -54,6 +54,8 @@ pub(crate) struct Draft<'a> {
     adds_value: bool,
     /// Whether the save handles a durable message.
     drains: bool,
+    /// Whether the save ends an effect by a cancellation.
+    cancels: bool,
 }
 
 impl EntryChange {
@@ -89,6 +91,7 @@ impl<'a> Draft<'a> {
             bytes_max,
             adds_value: false,
             drains: false,
+            cancels: false,
         }
     }
 
@@ -114,6 +117,11 @@ impl<'a> Draft<'a> {
             self.move_receipts();
         }
         self.take_deliveries(serving);
+        if self.cancels && self.entries.outbox.lock().has_unsaved_end() {
+            let why = "the ends of the effects that it cancels do not fit into one write; give \
+                       fewer effects the same name";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
         self.settle_spaces();
         Ok(self.adds_value)
     }
@@ -134,7 +142,9 @@ impl<'a> Draft<'a> {
                     self.add(space, batch.entry());
                 }
             }
-            EntryChange::CancelEffect(name) => self.entries.outbox.cancel(&name),
+            EntryChange::CancelEffect(name) => {
+                self.cancels |= self.entries.outbox.cancel(self.next.number, &name);
+            }
             EntryChange::Mark { mark, is_first } => {
                 let space = self.count_marks(is_first.into());
                 self.add(space, mark.entry());

@@ -8,8 +8,9 @@ use super::queue::{Outbox, OutboxEntry};
 use super::unsent::UnsentMessage;
 
 impl Outbox {
-    /// Gives up the effects with this name. The courier must then drop their attempts.
-    pub(super) fn cancel(&mut self, now: Duration, name: &str) {
+    /// Gives up the effects with this name in the save with this number, and returns whether there
+    /// were any. The courier must then drop their attempts.
+    pub(super) fn cancel(&mut self, now: Duration, save: u64, name: &str) -> bool {
         let is_named = |it: &UnsentMessage| it.effect_name() == Some(name);
         let mut ended = Vec::new();
         self.lanes.retain(|to, lane| {
@@ -43,9 +44,14 @@ impl Outbox {
             }
             _ => true,
         });
+        let has_ended = !ended.is_empty();
         for (unsent, may_have_happened) in ended {
+            if unsent.is_ordered_effect() {
+                self.held.insert(unsent.to.clone(), save);
+            }
             let answer = GaveUp::answer_for(&unsent, GaveUp::CANCELLED, may_have_happened);
             self.end(now, answer.as_ref(), unsent);
         }
+        has_ended
     }
 }

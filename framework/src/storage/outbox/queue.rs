@@ -63,6 +63,9 @@ pub(crate) struct Outbox {
     pub(crate) items: SavedItems,
     /// The effects that were cancelled, until the courier has dropped their attempts.
     pub(super) cancelled: Vec<Mark>,
+    /// The ordered lanes with an unconfirmed cancellation, and the number of its save. They begin
+    /// no batch, because the cancelled effect would run out of order if that save failed.
+    pub(super) held: BTreeMap<RefName, u64>,
 }
 
 pub(super) enum OutboxEntry {
@@ -145,8 +148,8 @@ impl Outbox {
         true
     }
 
-    /// Notes that the save with this number has succeeded. Returns whether it had a message or a
-    /// flag.
+    /// Notes that the save with this number has succeeded. Returns whether the courier has new
+    /// work.
     pub(super) fn confirm(&mut self, now: Duration, save: u64) -> bool {
         self.items.confirmed = self.items.confirmed.max(save);
         let before = self.unconfirmed.len();
@@ -168,7 +171,11 @@ impl Outbox {
             }
             self.schedule(now, &to);
         }
-        self.unconfirmed.len() < before
+        let freed: Vec<_> = self.held.extract_if(.., |_, it| *it <= save).collect();
+        for (to, _) in &freed {
+            self.schedule(now, to);
+        }
+        self.unconfirmed.len() < before || !freed.is_empty()
     }
 
     /// Returns the time of the next batch.
@@ -184,7 +191,12 @@ impl Outbox {
     pub(super) fn poll_batch(&mut self, now: Duration) -> Option<SendBatch> {
         self.next_deadline().filter(|at| *at <= now)?;
         let (_, to) = self.due.pop_first()?;
-        let mut batch = self.lanes.get(&to)?.next_batch(now, to);
+        let lane = self.lanes.get_mut(&to)?;
+        if self.held.contains_key(&to) {
+            lane.is_scheduled = false;
+            return self.poll_batch(now);
+        }
+        let mut batch = lane.next_batch(now, to);
         batch.saved_items = (batch.messages.first()).map_or_else(Vec::new, |it| self.items.of(it));
         self.batches_under_way += 1;
         Some(batch)
@@ -230,10 +242,13 @@ impl Outbox {
         self.schedule(now + pause.mul_f64(1.0 - jitter / 3.0), to);
     }
 
-    /// Returns the number of waiting messages for a receiver, up to the one with this number.
-    pub(super) fn count_up_to(&self, to: &RefName, number: u64) -> usize {
-        let count = |it: &Lane| it.waiting.partition_point(|it| it.mark.number <= number);
-        self.lanes.get(to).map_or(0, count)
+    /// Returns the number of waiting messages in the lane of a batch, up to the one with this
+    /// number. After a cancellation, the lane may have those of a later life.
+    pub(super) fn count_up_to(&self, batch: &SendBatch, number: u64) -> usize {
+        let life = batch.messages.first().map(|it| it.mark.life);
+        let is_done =
+            |it: &Arc<UnsentMessage>| Some(it.mark.life) == life && it.mark.number <= number;
+        (self.lanes.get(&batch.to)).map_or(0, |it| it.waiting.partition_point(is_done))
     }
 
     /// Ends the waiting messages that are `chosen`, and returns their count. No courier may run.
@@ -371,6 +386,11 @@ impl Outbox {
     /// Returns the number of ended effects whose answers are saved nowhere.
     pub(crate) fn unsaved_answers(&self) -> usize {
         self.answers.unkept()
+    }
+
+    /// Returns whether only the memory knows of the end of some message or effect.
+    pub(crate) fn has_unsaved_end(&self) -> bool {
+        self.unsaved_answers() > 0 || self.unsaved.keys().any(|it| it.len() == size_of::<u64>())
     }
 
     /// Returns the changes for the save with this number. They go in the order of their keys, so a

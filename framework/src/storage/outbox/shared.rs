@@ -120,10 +120,11 @@ impl SharedOutbox {
     }
 
     /// See [`Outbox::cancel`].
-    pub(crate) fn cancel(&self, name: &str) {
-        self.lock().cancel(self.origin.elapsed(), name);
+    pub(crate) fn cancel(&self, save: u64, name: &str) -> bool {
+        let has_ended = self.lock().cancel(self.origin.elapsed(), save, name);
         self.confirmed.notify_one();
         self.changed.notify_one();
+        has_ended
     }
 
     /// See [`Outbox::confirm`].
@@ -242,10 +243,7 @@ impl SharedOutbox {
         outcome: EffectOutcome,
     ) -> (BatchResult, Option<StoredState>) {
         match outcome {
-            Ok((last, answer)) => (
-                (self.lock().count_up_to(&batch.to, last), None),
-                Some(answer),
-            ),
+            Ok((last, answer)) => ((self.lock().count_up_to(batch, last), None), Some(answer)),
             Err(failure) => ((0, Some(failure)), None),
         }
     }

@@ -88,6 +88,39 @@ async fn the_effect_behind_a_cancelled_one_begins_without_its_pause() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_effect_behind_a_cancelled_one_waits_for_the_write_of_the_cancellation() {
+    let (system, begun) = (System::new("office"), Log::<u32>::default());
+    let seen = begun.clone();
+    system.effect(FEED, async move |_, number| {
+        seen.add(number);
+        sleep(10 * SECOND).await;
+        Ok(())
+    });
+    let (clerk, store) = clerk(&system).await;
+    clerk.feed(vec![1, 2]).await.unwrap();
+    sleep(SECOND).await;
+    store.hold();
+    clerk.cancel(1).cast().unwrap();
+    sleep(3 * SECOND).await;
+    assert_eq!(begun.all(), [1]);
+    store.end_oldest(Ok(())).await;
+    sleep(SECOND).await;
+    assert_eq!(begun.all(), [1, 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cancellation_that_one_write_cannot_take_is_refused() {
+    let system = System::new("office");
+    system.effect(FEED, async |_, _| pending().await);
+    let (clerk, _) = clerk(&system).await;
+    for _ in 0..5 {
+        clerk.feed(vec![1; 900]).await.unwrap();
+    }
+    let refusal = clerk.cancel(1).await.unwrap_err().to_string();
+    assert!(refusal.contains("fewer effects"), "{refusal}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_attempt_learns_of_no_item_whose_write_may_still_fail() {
     let (system, attempts) = (System::new("office"), Log::<Vec<u32>>::default());
     let seen = attempts.clone();
