@@ -16,6 +16,7 @@
 //! An earlier release ignores the answer in an entry, and runs the effect again. So an effect that
 //! a restore has dropped also loses its input, and gets a method that no kind can have.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -158,9 +159,27 @@ impl UnsentMessage {
         }
     }
 
+    /// Returns the method for the answer with its value. An earlier release runs an effect of any
+    /// name behind the first one of a batch, and so saves the value with the answer.
+    fn saved_then<'a>(&self, effect: &'a SavedEffect) -> Cow<'a, str> {
+        let attachment = self
+            .message
+            .attachment
+            .as_ref()
+            .filter(|it| !it.is_undecoded);
+        match attachment.and_then(|it| it.value.as_ref()) {
+            None => Cow::Borrowed(&effect.then),
+            value => {
+                let answer = SavedMessage::answer(&effect.then, value, StoredState::of(&()));
+                Cow::Owned(answer.saved_method().into_owned())
+            }
+        }
+    }
+
     pub(crate) fn size(&self) -> usize {
         let (name, key) = self.to.parts();
-        let effect = (self.effect.as_ref()).map_or(0, |it| it.key.len() + it.then.len());
+        let effect =
+            (self.effect.as_ref()).map_or(0, |it| it.key.len() + self.saved_then(it).len());
         name.len() + key.len() + self.message.size() + effect
     }
 
@@ -193,7 +212,7 @@ impl UnsentMessage {
         if let Some(effect) = &self.effect {
             put_bytes(&mut value, effect.key.as_bytes());
             value.extend(effect.sequence.to_le_bytes());
-            put_bytes(&mut value, effect.then.as_bytes());
+            put_bytes(&mut value, self.saved_then(effect).as_bytes());
         }
         if let Some(answer) = answer {
             put_state(&mut value, answer);
@@ -219,7 +238,7 @@ impl UnsentMessage {
                     unsent.effect = Some(SavedEffect {
                         key: input.text()?,
                         sequence: input.number()?,
-                        then: input.text()?,
+                        then: SavedMessage::from_saved(&input.text()?, StoredState::of(&())).method,
                         answer: match input.0 {
                             [] => None,
                             _ => Some(owned(input.state()?)),

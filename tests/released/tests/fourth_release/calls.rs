@@ -45,7 +45,11 @@ async fn a_workflow_waits_for_format_6_and_then_makes_its_call_once() {
     for node in others {
         new.push(upgrade(node).await);
     }
-    assert_eq!(tip.outcome().await.ok(), Some(WorkflowOutcome::Done(1)));
+    let outcome = tokio::time::timeout(PATIENCE, tip.outcome()).await;
+    assert!(
+        matches!(outcome, Ok(Ok(WorkflowOutcome::Done(1)))),
+        "{outcome:?}"
+    );
     join_all(new.into_iter().map(Cluster::leave)).await;
 }
 
