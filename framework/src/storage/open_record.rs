@@ -212,6 +212,12 @@ impl OpenRecord {
 
     /// Returns the check that the tables with a first `append` have no entry yet (T14).
     fn first_appends(&self, changes: &[Change]) -> Option<Storing<()>> {
+        let mut lives = changes.split(|it| matches!(it, Change::Forget));
+        if let Some(table) = lives.find_map(TableNumbers::put_before_append) {
+            return Some(Box::pin(
+                async move { Err(TableNumbers::mixed_keys(table)) },
+            ));
+        }
         let (entries, space) = self.tables()?;
         let before_forget = changes
             .iter()

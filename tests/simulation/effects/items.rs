@@ -102,6 +102,11 @@ impl Writer {
         cx.put(PAGE, &number, &(0, Said::Cancelled)).stage();
     }
 
+    pub(super) fn put_and_append(&mut self, number: u64, cx: &mut Context<Self>) {
+        self.put(number, cx);
+        cx.append(PAGE, &(0, Said::Cancelled)).stage();
+    }
+
     pub(super) fn clear(&mut self, cx: &mut Context<Self>) {
         cx.forget().stage();
     }
@@ -261,6 +266,9 @@ fn a_table_that_numbers_its_entries_takes_no_new_key_by_hand() {
         sleep(5 * SECOND).await;
         assert_eq!(ann.last().await?, 0);
 
+        for number in [1, 5] {
+            assert!(is_refused(bob.put_and_append(number).await));
+        }
         bob.put(1).await?;
         assert!(is_refused(
             bob.said(0, vec![Word { after: 0, own: 1 }]).await.map(drop)

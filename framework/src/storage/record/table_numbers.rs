@@ -6,7 +6,7 @@
 
 use super::encoding::{PackedInput, put_bytes};
 use crate::storage::sealed::Decode as _;
-use crate::storage::{SaveError, StoredTable};
+use crate::storage::{Change, EntryChange, SaveError, StoredTable};
 
 /// The numbers of one record. They end with its tables.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,6 +34,20 @@ impl TableNumbers {
             return Err(Self::mixed_keys(table.0));
         }
         Ok(())
+    }
+
+    /// Returns a table that these changes give an entry before its first `append`.
+    pub(crate) fn put_before_append(changes: &[Change]) -> Option<&'static str> {
+        let is_put = |change: &Change, table| {
+            matches!(change, Change::Entry(EntryChange::Put(entry))
+                if StoredTable::of_entry(&entry.key).is_some_and(|it| it.0 == table))
+        };
+        changes.iter().enumerate().find_map(|(at, it)| match *it {
+            Change::Number(table, 1) if changes[..at].iter().any(|it| is_put(it, table)) => {
+                Some(table)
+            }
+            _ => None,
+        })
     }
 
     pub(crate) fn mixed_keys(table: &str) -> SaveError {
