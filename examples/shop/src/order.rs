@@ -34,8 +34,14 @@ pub async fn fulfil(w: Steps, (cart, order, items, reserves): Purchase) -> Resul
     });
     pay.await.ok().filter(|it| it.1).ok_or("not paid")?;
     tell(Shipping).await;
-    let shipped = w.run("ship", ask("shipments")).await;
-    shipped.ok().filter(|it| it.1).ok_or("not shipped")?;
+    let recall = w.run("recall", ask("recalls"));
+    let ship = w.run("ship", ask("shipments"));
+    let ship = ship.undo_with(async |_, sent| {
+        if !matches!(sent, Ok((_, false))) {
+            drop(recall.await);
+        }
+    });
+    ship.await.ok().filter(|it| it.1).ok_or("not shipped")?;
     tell(Shipped).await;
     Ok(())
 }
