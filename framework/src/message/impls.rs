@@ -56,10 +56,6 @@ impl<T: Message, const N: usize> Message for [T; N] {
 impl<T: Message, E: Message> Message for Result<T, E> {
     const SHAPE: u64 = number(number(start("result"), T::SHAPE), E::SHAPE);
     const SCHEMA: &'static Schema = &Schema::Of("result", &[T::SCHEMA, E::SCHEMA]);
-
-    fn is_an_err(value: &Self) -> bool {
-        value.is_err()
-    }
 }
 
 macro_rules! tuple {

@@ -94,10 +94,4 @@ pub trait Message:
     /// The structure itself. A hand-written impl has none, so its archives are never converted.
     #[doc(hidden)]
     const SCHEMA: &'static Schema = &Schema::Opaque(Self::SHAPE);
-
-    /// Returns whether a value is the `Err` of a `Result`.
-    #[doc(hidden)]
-    fn is_an_err(_value: &Self) -> bool {
-        false
-    }
 }

@@ -22,9 +22,10 @@ pub struct AnyValue {
 #[quorate::message]
 #[derive(Clone, Debug)]
 pub enum AnyAnswer {
-    /// The reply of a turn that is saved, or the `Ok` of an effect.
+    /// The reply of a turn that is saved, or the answer of an effect that has succeeded.
     Value(AnyValue),
-    /// The `Err` of a turn that is undone, or of an effect that was given up.
+    /// The `Err` of a turn that is undone, or the answer of an effect that was given up or whose
+    /// output is an `Err`.
     Error(AnyValue),
     /// The turn cannot be saved for this reason, and is undone. The call may be made again.
     Refusal(String),

@@ -24,7 +24,7 @@ use crate::records::WallTime;
 use crate::report::{OVERDUE_CALL, STALLED_WORKFLOW};
 use crate::sharding::Index;
 
-/// Has one row for each write, because a start of the actor pays mostly for the number of rows.
+/// Small entries of one write share a row, because a start pays mostly for the number of rows.
 static HISTORY: Table<u64, Vec<Entry>> = Table::new("history");
 /// Has a row for each workflow that has not ended. Its key is 1 if it has stalled, and else 0.
 pub(crate) static OPEN: Index<u8, ()> = Index::new("open");
@@ -37,6 +37,10 @@ const ANSWERED: &str = "answered";
 /// After a fail-over, the next holder learns of either within this time.
 const MINUTE_MS: u64 = 60_000;
 const STALL_PAUSE_MIN_MS: u64 = 4_096;
+/// The most entries in a row, and the most bytes of the values of two neighbours in it. Both keep a
+/// row far below the limit for a value of a table.
+const ROW_ENTRIES_MAX: usize = 4;
+const SHARED_ROW_BYTES: usize = 8 << 10;
 const SIGNALS_MAX: usize = 1_000;
 /// The most stalls that a history notes. The summary always has the present one.
 const STALLS_MAX: usize = 100;
@@ -362,10 +366,12 @@ impl WorkflowActor {
     /// Returns the write of the entries that the table lacks.
     fn stage_entries<'c>(&self, cx: &'c mut Context<Self>) -> Saving<'c, Self> {
         let saving = cx.cancel_reminder(&self.summary.reminder);
-        match &self.history[self.saved().len()..] {
-            [] => saving,
-            new => saving.append(HISTORY, &new.to_vec()),
-        }
+        let new = &self.history[self.saved().len()..];
+        let small = |a: &Entry, b: &Entry| a.event.size() + b.event.size() <= SHARED_ROW_BYTES;
+        let rows = new
+            .chunk_by(small)
+            .flat_map(|it| it.chunks(ROW_ENTRIES_MAX));
+        rows.fold(saving, |saving, row| saving.append(HISTORY, &row.to_vec()))
     }
 
     fn remind(&mut self, name: String, due: Option<u64>, cx: &mut Context<Self>) {

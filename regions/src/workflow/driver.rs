@@ -38,7 +38,7 @@ pub(super) struct WritePlan {
     pub(super) stage: Stage,
     pub(super) is_committed: bool,
     pub(super) open_steps: Vec<String>,
-    /// The time of the first sleep or timeout.
+    /// The time of the first sleep or timeout, or of the next compensation.
     pub(super) due: Option<u64>,
     /// The oldest call without a reply, and the time of its beginning.
     pub(super) oldest_call: Option<(String, u64)>,
@@ -89,9 +89,14 @@ pub(super) fn plan(input: &RunInput<'_>, history: &mut Vec<Entry>) -> Result<Wri
     // The tasks have the run, which would otherwise never be freed.
     let tasks = take(&mut *run.tasks.borrow_mut());
     run.tasks.borrow_mut().is_over = true;
-    drop(catch_unwind(AssertUnwindSafe(|| drop((futures, tasks)))));
+    // The `Drop` of a guard in the function is the user's code too, and runs after each event.
+    let dropped = isolated(|| {
+        drop((futures, tasks));
+        Ok(())
+    });
     let mut replay = run.replay.take();
-    let plan = end.and_then(|end| conclude(&mut replay, end, input.repeats));
+    let plan = (end.and_then(|end| dropped.map(|()| end)))
+        .and_then(|end| conclude(&mut replay, end, input.repeats));
     *history = replay.history;
     plan
 }
@@ -152,6 +157,7 @@ impl Futures {
             if self.function.is_none() && self.compensations.is_empty() {
                 let is_done = matches!(self.end, Some(HistoryEvent::Done { .. }));
                 match next_compensation(run).filter(|_| !is_done) {
+                    Some(_) if run.replay.borrow_mut().pause() => return Ok(None),
                     Some(undo) => self.compensations.push(undo),
                     None => return Ok(self.end.take()),
                 }
@@ -262,6 +268,7 @@ fn conclude(
             Some(HistoryEvent::Done { .. }) => Stage::Done,
             Some(HistoryEvent::Failed { .. }) => Stage::Failed,
             Some(_) => Stage::Cancelled,
+            None if replay.is_paused => Stage::Running,
             None if open.clone().all(|it| it.kind.until().is_some()) => Stage::Waiting,
             None => Stage::Running,
         },
@@ -270,6 +277,7 @@ fn conclude(
         due: open
             .filter_map(|it| it.kind.until())
             .filter(|it| *it < u64::MAX)
+            .chain(replay.is_paused.then_some(replay.now))
             .min(),
         oldest_call: calls.next().map(|it| (it.name.clone(), it.began_at)),
     };

@@ -78,6 +78,8 @@ pub(super) struct Replay {
     pub(super) work: Vec<(usize, StepWork)>,
     /// Whether the code that is polled is a compensation.
     pub(super) is_compensating: bool,
+    /// Whether the run has left further compensations to the next write.
+    pub(super) is_paused: bool,
 }
 
 impl Replay {
@@ -214,6 +216,13 @@ impl Replay {
     pub(super) fn unreached(&self) -> Option<&str> {
         let is_missed = |it: &&KnownStep| !it.is_reached && !matches!(it.kind, StepKind::Change);
         self.steps.iter().find(is_missed).map(|it| &*it.name)
+    }
+
+    /// Returns whether the next compensation must wait for the next write. A send ends at once, so
+    /// all compensations together could otherwise exceed the limit of one write.
+    pub(super) fn pause(&mut self) -> bool {
+        self.is_paused = !self.work.is_empty() && self.unreached().is_none();
+        self.is_paused
     }
 
     pub(super) fn add(&mut self, event: HistoryEvent) {

@@ -48,8 +48,8 @@ pub(super) struct RunTasks {
 pub struct Step<T: 'static> {
     progress: StepProgress,
     read: fn(&Run, usize) -> Result<T, String>,
-    /// Returns whether a step with this answer may have changed something.
-    has_happened: fn(&T) -> bool,
+    /// Returns whether a step with this error may have changed something.
+    is_in_doubt: fn(&T) -> bool,
     undo: Option<Box<dyn FnOnce(Steps, T) -> LocalTask>>,
 }
 
@@ -111,13 +111,13 @@ impl<T> Step<T> {
                 open: None,
             },
             read,
-            has_happened: |_| true,
+            is_in_doubt: |_| false,
             undo: None,
         }
     }
 
-    pub(super) fn happened_if(mut self, has_happened: fn(&T) -> bool) -> Self {
-        self.has_happened = has_happened;
+    pub(super) fn in_doubt_if(mut self, is_in_doubt: fn(&T) -> bool) -> Self {
+        self.is_in_doubt = is_in_doubt;
         self
     }
 
@@ -197,13 +197,14 @@ impl<T> Step<T> {
             }
             return None;
         };
-        let (read, has_happened) = (self.read, self.has_happened);
+        let (read, is_in_doubt) = (self.read, self.is_in_doubt);
         Some(Box::pin(async move {
-            if run.is_void(index) {
-                return;
-            }
+            let is_error = match run.replay.borrow().answer(index) {
+                Some(StepAnswer::Abandoned) => return,
+                answer => matches!(answer, Some(StepAnswer::Error(_))),
+            };
             match read(&run, index) {
-                Ok(answer) if has_happened(&answer) => undo(Steps(run), answer).await,
+                Ok(answer) if !is_error || is_in_doubt(&answer) => undo(Steps(run), answer).await,
                 Ok(_) => {}
                 Err(why) => run.stall(why),
             }
@@ -298,15 +299,6 @@ impl Run {
             )
         };
         self.value(index)?.ok_or_else(missing)
-    }
-
-    /// Returns whether a step is a call that has surely changed nothing.
-    fn is_void(&self, index: usize) -> bool {
-        let replay = self.replay.borrow();
-        matches!(
-            (&replay.steps[index].kind, replay.answer(index)),
-            (_, Some(StepAnswer::Abandoned)) | (StepKind::Call { .. }, Some(StepAnswer::Error(_)))
-        )
     }
 }
 

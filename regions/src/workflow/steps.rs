@@ -67,10 +67,7 @@ impl Steps {
     ) -> Step<Result<O, GaveUp>> {
         let start = Ok(step::effect(effect.into_unsaved(), false));
         let step = Step::<Result<O, GaveUp>>::new(&self.0, name.into(), start, Run::required);
-        step.happened_if(|answer| match answer {
-            Ok(output) => !O::is_an_err(output),
-            Err(gave_up) => gave_up.may_have_happened(),
-        })
+        step.in_doubt_if(|answer| answer.as_ref().is_err_and(GaveUp::may_have_happened))
     }
 
     /// Waits for so long. The workflow takes no memory meanwhile.

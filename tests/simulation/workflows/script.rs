@@ -71,6 +71,10 @@ impl Wallet {
         self.cents
     }
 
+    pub(super) fn credit_bytes(&mut self, text: &str) {
+        self.cents += text.len() as u64;
+    }
+
     /// Changes the state before it fails, so that its turn must be undone.
     pub(super) fn debit(&mut self, cents: u64) -> Result<u64, String> {
         let rest = self.cents.checked_sub(cents);

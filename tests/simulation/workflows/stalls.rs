@@ -8,8 +8,8 @@ use quorate_regions::workflows::{Signal, Steps, Workflow, WorkflowOutcome};
 use tokio::time::sleep;
 
 use super::script::{
-    DAY, Ending, GO, SCRIPTS, SECOND, WALLETS, act, acts, deploy, done, expect_stall, only,
-    outcome, run, start, undoable,
+    DAY, DECLINE, Ending, GO, SCRIPTS, SECOND, WALLETS, Wallet, act, acts, deploy, done,
+    expect_stall, only, outcome, run, start, undoable,
 };
 use crate::one_node::{command, problems};
 
@@ -93,7 +93,25 @@ fn a_compensation_takes_back_what_an_earlier_version_has_done() {
 }
 
 #[test]
+fn a_compensation_whose_output_is_an_err_stalls_its_workflow() {
+    run(async || {
+        let (_cluster, script) = start(async |w| {
+            let _ = act(&w, "charge", 0).undo(DECLINE.with(())).await;
+            Err("no".to_owned())
+        })
+        .await?;
+        expect_stall(&script, "\"undo charge\" fails").await
+    });
+}
+
+#[test]
 fn work_that_is_no_step_stalls_the_workflow_before_it_happens() {
+    struct Guard(ActorRef<Wallet>);
+    impl Drop for Guard {
+        fn drop(&mut self) {
+            drop(self.0.credit(1).cast());
+        }
+    }
     run(async || {
         let (cluster, _) = start(async |w| {
             let ann = w.keyed(WALLETS).get("ann");
@@ -107,6 +125,10 @@ fn work_that_is_no_step_stalls_the_workflow_before_it_happens() {
                     tokio::select! { () = sleep(SECOND) => {}, _ = w.wait("go", GO, DAY) => {} }
                 }
                 "outcome" => drop(w.workflows(SCRIPTS).get("a").outcome().await),
+                "guard" => {
+                    let _guard = Guard(ann);
+                    w.sleep("nap", DAY).await;
+                }
                 "pending" => std::future::pending().await,
                 "twice" => drop((w.sleep("nap", SECOND).await, w.sleep("nap", SECOND).await)),
                 "large" => return Ok("x".repeat(70_000)),
@@ -120,6 +142,7 @@ fn work_that_is_no_step_stalls_the_workflow_before_it_happens() {
             ("call", plain),
             ("cast", plain),
             ("once", plain),
+            ("guard", plain),
             ("task", tokio),
             ("file", tokio),
             ("timer", tokio),
@@ -196,6 +219,35 @@ fn a_saved_answer_is_read_by_a_type_with_a_further_optional_field() {
             Ok(receipt.cents.to_string())
         });
         assert_eq!(outcome(&script).await?, done("7"));
+        Ok(())
+    });
+}
+
+#[test]
+fn large_values_and_compensations_that_exceed_one_write_together_do_not_stall() {
+    run(async || {
+        let (_cluster, script) = start(async |w| {
+            let large = || "x".repeat(60_000);
+            for number in 0..3 {
+                w.value(format!("value {number}"), large).await;
+            }
+            for number in 0..5 {
+                let ann = w.keyed(WALLETS).get("ann");
+                let undo = async move |w: Steps, ()| {
+                    w.send(format!("undo {number}"), ann.credit_bytes(large()))
+                        .await;
+                };
+                w.sleep(format!("nap {number}"), SECOND)
+                    .undo_with(undo)
+                    .await;
+            }
+            Err("no".to_owned())
+        })
+        .await?;
+        assert_eq!(
+            outcome(&script).await?,
+            WorkflowOutcome::Failed("no".to_owned())
+        );
         Ok(())
     });
 }

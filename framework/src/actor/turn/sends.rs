@@ -50,10 +50,10 @@ pub(crate) fn forbidden<R>(code: impl FnOnce() -> R) -> R {
     current::counted(code)
 }
 
-/// Panics within [`forbidden`].
+/// Panics within [`forbidden`], except in a `Drop` during a panic, where that would end the process.
 pub(crate) fn check_allowed() {
     assert!(
-        !current::is_counted() || COUNT.get() != FORBIDDEN,
+        !current::is_counted() || COUNT.get() != FORBIDDEN || std::thread::panicking(),
         "a plain call or cast would be repeated by each replay; make it a step with `call` or `send`"
     );
 }
@@ -84,5 +84,7 @@ pub(crate) fn pause() -> Option<impl Drop> {
 #[cold]
 fn add(change: i64) {
     check_allowed();
-    COUNT.set(COUNT.get() + change);
+    if COUNT.get() != FORBIDDEN {
+        COUNT.set(COUNT.get() + change);
+    }
 }

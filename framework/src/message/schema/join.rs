@@ -41,9 +41,21 @@ impl Layout {
         }
     }
 
-    /// Returns whether an archive of this type has the `Err` of a `Result`.
+    /// Returns whether an archive of this type has the `Err` of a `Result`, also within an `Ok`.
     pub(crate) fn is_err(&self, archive: &[u8]) -> bool {
         let input = Input(archive);
-        self.word == "result" && input.root(self.size).and_then(|it| input.tag(it)) == Ok(1)
+        input
+            .root(self.size)
+            .is_ok_and(|at| self.is_err_at(input, at))
+    }
+
+    fn is_err_at(&self, input: Input<'_>, at: usize) -> bool {
+        match (&*self.word, &self.structure, input.tag(at)) {
+            ("result", Structure::Union(variants), Ok(0)) => {
+                let value = &variants[0].fields[0];
+                value.layout.is_err_at(input, at + value.offset)
+            }
+            (word, _, tag) => word == "result" && tag == Ok(1),
+        }
     }
 }
