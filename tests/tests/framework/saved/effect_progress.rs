@@ -116,6 +116,8 @@ async fn a_cancellation_that_one_write_cannot_take_is_refused() {
     for _ in 0..5 {
         clerk.feed(vec![1; 900]).await.unwrap();
     }
+    // Without this effect, the write would drop the whole outbox at once.
+    clerk.feed(vec![2]).await.unwrap();
     let refusal = clerk.cancel(1).await.unwrap_err().to_string();
     assert!(refusal.contains("fewer effects"), "{refusal}");
 }
