@@ -16,7 +16,9 @@ type Purchase = (ActorRef<Cart>, u64, Vec<String>, bool);
 pub async fn fulfil(w: Steps, (cart, order, items, reserves): Purchase) -> Result<(), String> {
     let ask = |path: &str| {
         let (key, path, items) = (format!("{path} {}", w.id()), path.to_owned(), items.clone());
-        STEP.with(Step { order, path, items }).key(key)
+        let step = STEP.with(Step { order, path, items });
+        // The provider may already know an order of the shop's earlier version by this key.
+        if reserves { step } else { step.key(key) }
     };
     let tell = |stage| w.send(format!("{stage:?}"), cart.moved(order, stage));
     tell(Paying).undo(cart.moved(order, Declined)).await;

@@ -27,7 +27,7 @@ pub struct Provider {
     url: String,
 }
 
-/// The idempotency keys of the requests that the stand-in has carried out.
+/// The paths and the idempotency keys of the requests that the stand-in has carried out.
 pub type Ledger = Arc<Mutex<BTreeSet<String>>>;
 
 impl Provider {
@@ -41,9 +41,9 @@ impl Provider {
         let request = self.client.post(format!("{}/{}", self.url, step.path));
         let request = request.header("Idempotency-Key", attempt.key());
         let response = request.json(&step.items).send().await?;
-        // A refund is tried until it succeeds, and the status names it meanwhile.
-        let is_refused =
-            response.status() == StatusCode::UNPROCESSABLE_ENTITY && step.path != "refunds";
+        // A refund or a recall is tried until it succeeds, and the status names it meanwhile.
+        let is_refused = response.status() == StatusCode::UNPROCESSABLE_ENTITY
+            && matches!(&*step.path, "payments" | "shipments");
         if !is_refused {
             response.error_for_status()?;
         }
@@ -72,7 +72,7 @@ async fn carry_out(
     if path == "shipments" && items.iter().any(|it| it == "glass") {
         return StatusCode::UNPROCESSABLE_ENTITY;
     }
-    let key = String::from_utf8_lossy(key.as_bytes()).into_owned();
+    let key = format!("{path} {}", String::from_utf8_lossy(key.as_bytes()));
     ledger.lock().expect("no holder panics").insert(key);
     StatusCode::OK
 }

@@ -50,7 +50,7 @@ async fn an_order_keeps_its_stock_while_the_provider_is_away_and_is_undone_if_re
     let cluster = start(Provider::at("no provider".to_owned())).await?;
     let south = cluster.node("south", 0);
     let (cart, stock) = (
-        south.keyed(CARTS).at("east").get("ann"),
+        south.keyed(CARTS).at("east").get("zoë"),
         south.keyed(STOCK).get("glass"),
     );
     stock.set(1).once("a").timeout(PATIENCE).await?;
