@@ -68,7 +68,7 @@ mod answers {
     use crate::admin::records::unread;
     use crate::records::WallTime;
     use crate::sharding::KeyedActors;
-    use crate::workflow::{OPEN, Summary, WorkflowActor};
+    use crate::workflow::{OPEN, Stage, Summary, WorkflowActor};
 
     /// The most workflows in one answer. Their states are read at once.
     const PAGE_WORKFLOWS: usize = 256;
@@ -137,7 +137,10 @@ mod answers {
             let summary = summary.map_err(|it| unread(&it))?.unwrap_or_default();
             Ok::<_, (u16, String)>(JsonWorkflow {
                 id: row.actor,
-                stage: format!("{:?}", summary.stage).to_lowercase(),
+                stage: match summary.stage {
+                    Stage::Running | Stage::Waiting if summary.is_cancelled => "cancelling".into(),
+                    stage => format!("{stage:?}").to_lowercase(),
+                },
                 started_at: summary.started_at,
                 open_steps: summary.open_steps,
                 problem: summary.stall.map(|it| it.0),

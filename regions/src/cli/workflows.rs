@@ -84,6 +84,7 @@ impl WorkflowChoice {
         });
         match rows.collect::<Vec<_>>() {
             rows if !rows.is_empty() => printer.table(["ID", "STAGE", "STARTED", "STEPS"], &rows),
+            _ if !all.is_empty() => {}
             _ if self.stalled => {
                 printer.line(format_args!("No workflow of {} has stalled.", self.name));
             }

@@ -133,8 +133,7 @@ impl WorkflowActor {
         if self.status()?.stage.has_ended() || self.summary.is_committed {
             return Ok(false);
         }
-        let is_request = |it: &Entry| matches!(it.event, HistoryEvent::CancelRequested);
-        if !self.saved().iter().any(is_request) {
+        if !std::mem::replace(&mut self.summary.is_cancelled, true) {
             self.write(Some(HistoryEvent::CancelRequested), false, cx)
                 .await;
         }

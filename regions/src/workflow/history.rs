@@ -111,6 +111,8 @@ pub struct Summary {
     pub(crate) open_steps: Vec<String>,
     /// The reason why the workflow has stalled, and the time.
     pub(crate) stall: Option<(String, u64)>,
+    /// Whether a request to cancel is saved.
+    pub(crate) is_cancelled: bool,
     /// Whether the function has committed or succeeded, so that a cancellation is refused.
     pub(super) is_committed: bool,
     pub(super) refused: Vec<RefusedStep>,

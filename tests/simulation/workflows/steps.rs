@@ -76,7 +76,7 @@ fn a_cancellation_awaits_the_open_step_and_undoes_all_in_reverse() {
 }
 
 pub(super) async fn cancellation() -> crate::Outcome {
-    let (_cluster, script) = start(async |w| {
+    let (cluster, script) = start(async |w| {
         for (label, millis) in [("a", 100), ("declined", 0), ("b", 100), ("slow", 8_000)] {
             let _ = undoable(&w, label, millis).await;
         }
@@ -85,6 +85,8 @@ pub(super) async fn cancellation() -> crate::Outcome {
     .await?;
     sleep(3 * SECOND).await;
     assert!(script.cancel().await??);
+    let list = command(only(&cluster), "workflows scripts").await;
+    assert!(list.contains("cancelling"), "{list}");
     assert_eq!(outcome(&script).await?, WorkflowOutcome::Cancelled);
     assert_eq!(
         acts(),
