@@ -1,6 +1,7 @@
 //! The cart of each customer: keyed actors with reminders, a table and durable sends.
 
 use quorate::durable::{GaveUp, ReadError, Table};
+use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 use serde::Serialize;
 
@@ -9,6 +10,8 @@ use crate::invoices::INVOICES;
 use crate::order::ORDERS;
 
 pub static CARTS: Name<Cart> = Name::new("carts");
+/// The number and the stage of each order that has not ended.
+pub static OPEN_ORDERS: Index<u64, Stage> = Index::new("open-orders");
 
 /// A cart is emptied so long after its last item.
 pub const ABANDONED_AFTER: Duration = Duration::from_hours(7 * 24);
@@ -153,6 +156,13 @@ impl Cart {
 }
 
 impl Contents {
+    /// Returns the rows of the index. One cart may have up to 256.
+    pub fn open_orders(&self) -> Vec<(u64, Stage)> {
+        let orders = (self.archived.unwrap_or(0)..).zip(&self.orders);
+        let open = orders.filter(|(_, it)| it.is_open()).take(256);
+        open.filter_map(|(at, it)| Some((at, it.stage?))).collect()
+    }
+
     fn order(&mut self, number: u64) -> Option<&mut Order> {
         let index = number.checked_sub(self.archived.unwrap_or(0))?;
         self.orders.get_mut(index as usize)

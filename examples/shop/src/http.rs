@@ -9,7 +9,7 @@ use axum::{Json, Router};
 use quorate_regions::prelude::*;
 
 use crate::TIMEOUT;
-use crate::cart::{CARTS, Cart, Contents, Order};
+use crate::cart::{CARTS, Cart, Contents, OPEN_ORDERS, Order, Stage};
 use crate::importer::IMPORTERS;
 use crate::product::{PRODUCTS, STOCK};
 
@@ -35,6 +35,7 @@ pub fn routes(cluster: &Cluster) -> Router {
     Router::new()
         .nest("/carts/{place}/{customer}", cart.clone())
         .nest("/carts/{customer}", cart)
+        .route("/open-orders", get(open_orders))
         .route("/stock/{item}/{id}", put(count_stock))
         .route("/imports/{id}", put(import))
         .with_state(cluster.system().clone())
@@ -48,10 +49,8 @@ async fn show(shop: State<System>, path: Path<CartPath>) -> Answer<Contents> {
 
 async fn archived(shop: State<System>, path: Path<CartPath>) -> Answer<Order> {
     let missing = || HandlerError::new(404, "no such order");
-    let (cart, order) = (
-        cart_of(&shop, &path)?,
-        path.id.parse().map_err(|_| missing())?,
-    );
+    let cart = cart_of(&shop, &path)?;
+    let order = path.id.parse().map_err(|_| missing())?;
     let order = cart.archived(order).timeout(TIMEOUT).await??;
     Ok(Json(order.ok_or_else(missing)?))
 }
@@ -70,17 +69,26 @@ async fn check_out(shop: State<System>, path: Path<CartPath>) -> Answer<u64> {
     // Both are a part of idempotency keys, which the provider gets in a header.
     let names = format!("{}{}", path.customer, path.id);
     if names.len() > 170 || names.contains(char::is_control) {
-        return Err(HandlerError::new(
-            400,
-            "choose a shorter and plainer id or name",
-        ));
+        let advice = "choose a shorter and plainer id or name";
+        return Err(HandlerError::new(400, advice));
     }
-    let order = cart
-        .check_out(Some(path.id.clone()))
-        .once(format!("order {}", path.id));
+    let key = format!("order {}", path.id);
+    let order = cart.check_out(Some(path.0.id)).once(key);
     let order = order.timeout(TIMEOUT).await?;
     let order = order.ok_or(HandlerError::new(409, "the cart is empty"))?;
     Ok(Json(order))
+}
+
+/// Returns the customer, the number and the stage of the first open orders of each place.
+async fn open_orders(shop: State<System>) -> Answer<Vec<(String, u64, Stage)>> {
+    let (carts, mut orders) = (shop.keyed(CARTS), Vec::new());
+    let mut places: Vec<_> = carts.places().map(|it| carts.at(it)).collect();
+    places.extend(places.is_empty().then_some(carts));
+    for carts in places {
+        let rows = carts.index(OPEN_ORDERS).limit(100).await?;
+        orders.extend(rows.into_iter().map(|it| (it.actor, it.key, it.value)));
+    }
+    Ok(Json(orders))
 }
 
 async fn count_stock(shop: State<System>, path: Path<[String; 2]>, count: Json<u32>) -> Answer<()> {

@@ -10,7 +10,7 @@ pub mod provider;
 
 use quorate_regions::prelude::*;
 
-use cart::{CARTS, Cart};
+use cart::{CARTS, Cart, Contents, OPEN_ORDERS};
 pub use http::routes;
 use importer::{IMPORTERS, Importer};
 use invoices::{INVOICES, Invoices};
@@ -24,6 +24,7 @@ pub const TIMEOUT: Duration = Duration::from_secs(20);
 pub fn actors(node: ClusterBuilder, provider: Provider) -> ClusterBuilder {
     node.schemas(include_str!("../quorate.schema"))
         .keyed(CARTS, |_customer| Cart::spec())
+        .index(CARTS, OPEN_ORDERS, Contents::open_orders)
         .workflow(order::ORDERS, order::fulfil)
         .effect(STEP, async move |attempt, step| {
             provider.ask(attempt, step).await

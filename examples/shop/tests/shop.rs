@@ -2,7 +2,7 @@
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use shop::cart::{ARCHIVE, CARTS, Cart, Stage};
+use shop::cart::{ARCHIVE, CARTS, Cart, OPEN_ORDERS, Stage};
 use shop::product::STOCK;
 use shop::provider::{Ledger, Provider};
 
@@ -49,11 +49,9 @@ async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> 
 async fn an_order_keeps_its_stock_while_the_provider_is_away_and_is_undone_if_refused() -> Outcome {
     let cluster = start(Provider::at("no provider".to_owned())).await?;
     let south = cluster.node("south", 0);
-    let (cart, stock) = (
-        south.keyed(CARTS).at("east").get("zoë"),
-        south.keyed(STOCK).get("glass"),
-    );
-    stock.set(1).once("a").timeout(PATIENCE).await?;
+    let (carts, stock) = (south.keyed(CARTS).at("east"), south.keyed(STOCK));
+    let (cart, glass) = (carts.get("zoë"), stock.get("glass"));
+    glass.set(1).once("a").timeout(PATIENCE).await?;
     for id in ["b", "c"] {
         cart.add("glass".into())
             .once(format!("item {id}"))
@@ -67,6 +65,11 @@ async fn an_order_keeps_its_stock_while_the_provider_is_away_and_is_undone_if_re
     };
     // There is only one glass for the two orders.
     cluster.until(async || has(Stage::Declined).await).await?;
+    let is_one_open = async || {
+        let rows = carts.index(OPEN_ORDERS).await;
+        rows.is_ok_and(|rows| rows.iter().map(|it| it.value).eq([Stage::Paying]))
+    };
+    cluster.until(is_one_open).await?;
 
     let ledger = Ledger::default();
     let provider = Provider::stand_in(ledger.clone()).await?;
@@ -74,7 +77,7 @@ async fn an_order_keeps_its_stock_while_the_provider_is_away_and_is_undone_if_re
     let program = move |node| shop::actors(node, provider.clone());
     cluster.node("west", 0).restart_with(program).await?;
     cluster.until(async || has(Stage::Refunded).await).await?;
-    let is_back = async || stock.add(-1).once("d").await == Ok(Ok(()));
+    let is_back = async || matches!(stock.saved("glass").await, Ok(Some(Some(1_u32))));
     cluster.until(is_back).await?;
     let steps = Vec::from_iter(ledger.lock().expect("no holder panics").clone());
     let paths = steps.iter().filter_map(|it| it.split(' ').next());
