@@ -13,13 +13,12 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 pub type Answer<T> = Result<T, HandlerError>;
 
-#[derive(serde::Deserialize)]
+#[derive(Default, serde::Deserialize)]
+#[serde(default)]
 pub struct RoomPath {
     place: String,
     room: String,
-    #[serde(default)]
     id: String,
-    #[serde(default)]
     number: u64,
 }
 

@@ -78,9 +78,8 @@ impl Room {
 
     /// Saves a line that the assistant answers. The answer goes on after the loss of a node.
     pub fn consult(&mut self, line: Line, cx: &mut Context<Self>) -> Result<u64, HandlerError> {
-        let answer = ANSWER.with(line.text.clone());
-        let question = self.say(line, cx)?;
-        let answer = answer.items_with(question, Self::wrote);
+        let question = self.say(line.clone(), cx)?;
+        let answer = ANSWER.with(line.text).items_with(question, Self::wrote);
         let answer = answer.then_with(question, Self::answered);
         cx.run(answer.named(question.to_string())).stage();
         Ok(question)
