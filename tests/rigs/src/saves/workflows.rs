@@ -18,7 +18,7 @@ static END: Signal<()> = Signal::new("end");
 static CHAINS: Workflow<(u32, bool), u32> = Workflow::new("chains").signals(&[&END]);
 
 const SHORT_CHAINS: u64 = 10_000;
-const LONG_CHAINS: u64 = 40;
+const LONG_CHAINS: u64 = 20;
 const CALLERS: u64 = 64;
 const COLUMN: &str = "Result";
 
@@ -91,18 +91,23 @@ async fn long_chains(cluster: &RunningCluster) -> Outcome {
             sleep(Duration::from_secs(1)).await;
         }
     }
-    // The actors stop in this time, so that each event must also load its history.
+    // The actors stop in this time.
     sleep(Duration::from_secs(25)).await;
-    let before = servers.usage_at_rest().await[0];
-    for chain in &chains {
-        chain.signal(END, ()).timeout(PATIENCE).await??;
+    let (running, stopped) = chains.split_at(chains.len() / 2);
+    for chain in running {
+        chain.status().timeout(PATIENCE).await??;
     }
-    let each = (servers.usage_at_rest().await[0] - before) / LONG_CHAINS as f64;
-    figure(
-        "Processor time of the last event of 1,000 steps",
-        COLUMN,
-        micros(each),
-    );
+    for (chains, row) in [
+        (running, "Processor time of the last event of 1,000 steps"),
+        (stopped, "… if it must also load the history"),
+    ] {
+        let before = servers.usage_at_rest().await[0];
+        for chain in chains {
+            chain.signal(END, ()).timeout(PATIENCE).await??;
+        }
+        let each = (servers.usage_at_rest().await[0] - before) / chains.len() as f64;
+        figure(row, COLUMN, micros(each));
+    }
     for chain in &chains {
         expect(&chain.outcome().await?, 999)?;
     }
