@@ -124,8 +124,9 @@ impl Steps {
     /// Returns true unless earlier code has already taken this workflow past this place. Guard each
     /// step that you add, remove or rename with it, for as long as older workflows run.
     ///
-    /// A name may be used only once, like that of a step.
+    /// This is the step `changed NAME`, so no two guards may have the same name.
     pub fn changed(&self, name: &str) -> bool {
+        let name = &format!("changed {name}");
         // This does not wait, or else the loser of a race that is over could overtake the winner.
         let mut replay = self.0.replay.borrow_mut();
         if replay.holds_back(name) {

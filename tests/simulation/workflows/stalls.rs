@@ -42,11 +42,7 @@ pub(super) async fn changed_function() -> crate::Outcome {
     );
 
     deploy(async |w| {
-        let step = if w.changed("renamed") {
-            "pay"
-        } else {
-            "charge"
-        };
+        let step = if w.changed("pay") { "pay" } else { "charge" };
         pay(w, step).await
     });
     assert_eq!(outcome(&script).await?, done(""));
