@@ -60,6 +60,8 @@ pub enum ActorMutation {
     CallMakesCheckpoint,
     /// A load misses the items that an effect has reported, so its next attempt repeats them (F12).
     LoadsNoItems,
+    /// A restored effect takes the result of an attempt whose items the restore has undone (F14).
+    RestoreKeepsStreams,
     /// A message whose attempt has failed counts as delivered (D5).
     DropsFailed,
     /// A release is sent before the removal of its messages is confirmed (D6).

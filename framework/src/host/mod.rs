@@ -106,7 +106,7 @@ pub use crate::actor::durable::{EncodedMessage, UnsavedEffect};
 pub use crate::storage::{AnyAnswer, AnyValue};
 
 // Durable messages and reminders whose actor does not run.
-pub use self::work::{deliver_unsent, pause_ended, retry_unsent};
+pub use self::work::{deliver_unsent, pause_ended, reset_streaming_effects, retry_unsent};
 pub use crate::storage::{
     CourierActivity, CourierPause, DurableAttempt, MarkHolder, MarkQuery, Released, WaitingKind,
     WaitingWork, drop_unsent, pause_after_death, read_mark, release_mark,

@@ -145,6 +145,14 @@ pub async fn pause_ended(system: &System, pause: CourierPause) {
     pause.ended(system.courier_pauses()).await;
 }
 
+/// Drops the attempts and the results of the streaming effects in a record that is about to be
+/// restored, because they count on items which that record may lack (F14).
+pub fn reset_streaming_effects(system: &System, record: &StoredState) {
+    if let Some(life) = record.outbox_life() {
+        system.effects().reset_streaming(life);
+    }
+}
+
 /// Lets the courier of a record's outbox send at once, if it runs in this system.
 pub fn retry_unsent(system: &System, record: &StoredState) {
     system.courier_pauses().retries.request(record);

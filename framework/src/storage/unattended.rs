@@ -4,23 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::entries::EntryChange;
 use super::record::PackedInput;
 use super::{
-    Change, Courier, CourierActivity, CourierPause, GaveUp, Mark, MarkQuery, OpenRecord, SaveError,
-    StateStore, StoredState, UnsentMessage,
+    Change, Courier, CourierActivity, CourierPause, EffectOutcome, GaveUp, Mark, MarkQuery,
+    OpenRecord, SaveError, StateStore, StoredState, UnsentMessage,
 };
 use crate::header::ref_name::RefName;
 
 /// The time between two questions whether a courier must make room for others.
 const YIELD_CHECK: Duration = Duration::from_secs(1);
 
-/// The results of some effects of one actor: by life, lane and first number, the last number of an
-/// attempt and its answer.
+/// The results of some effects of one actor, by life, lane and first number. They are read only for
+/// their save, because a restore may take one back until then (F14).
 #[derive(Debug, Default)]
-pub struct EffectResults(BTreeMap<(u128, RefName, u64), (u64, StoredState)>);
+pub struct EffectResults(BTreeMap<(u128, RefName, u64), watch::Receiver<Option<EffectOutcome>>>);
 
 /// See [`deliver_unsent`](crate::host::deliver_unsent).
 pub(crate) async fn empty_outbox(
@@ -71,10 +72,9 @@ impl EffectResults {
         &mut self,
         lane: RefName,
         (life, first): (u128, u64),
-        last: u64,
-        answer: StoredState,
+        outcome: watch::Receiver<Option<EffectOutcome>>,
     ) {
-        self.0.insert((life, lane, first), (last, answer));
+        self.0.insert((life, lane, first), outcome);
     }
 
     /// Saves those results whose effects are still in the outbox, while no actor or courier uses
@@ -85,8 +85,9 @@ impl EffectResults {
     pub async fn save(self, store: Arc<dyn StateStore>) -> Result<(), SaveError> {
         let answer = |it: &UnsentMessage| {
             let place = |number| (it.mark.life, it.to.clone(), number);
-            let (_, (last, answer)) = self.0.range(place(0)..=place(it.mark.number)).next_back()?;
-            (it.mark.number <= *last).then(|| answer.clone())
+            let (_, outcome) = self.0.range(place(0)..=place(it.mark.number)).next_back()?;
+            let (last, answer) = outcome.borrow().clone()?.ok()?;
+            (it.mark.number <= last).then_some(answer)
         };
         match end_unsent(store, &|it| answer(it).is_some(), &answer).await? {
             (_, 0) => Ok(()),

@@ -1,5 +1,5 @@
-//! The items of an effect change their actor once and in order, and a cancellation ends them (F12,
-//! F13). Their table numbers its own entries (T14).
+//! The items of an effect change their actor once and in order, and a cancellation ends them (F12
+//! to F14). Their table numbers its own entries (T14).
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -15,12 +15,13 @@ use tokio::time::{sleep, timeout};
 
 use super::directed::run;
 use super::shop::{MS, SECOND};
-use crate::one_node::{one_node, problems};
+use crate::one_node::{command, one_node, problems};
 use crate::planted::is_found;
 use crate::sweeps::{REGIONS, pause, set_distances, some_faults};
 use crate::{Outcome, observer, one_of};
 
 static WRITERS: Name<Writer> = Name::new("writers");
+static AUTHOR: Name<Writer> = Name::new("author");
 /// Takes the number of words, and returns it.
 static WRITE: StreamingEffect<u64, Word, u64> = Effect::new("write").timeout(SECOND).streaming();
 static PAGE: Table<u64, (u32, Said)> = Table::new("page");
@@ -155,10 +156,14 @@ fn program(node: ClusterBuilder) -> ClusterBuilder {
 
 /// Waits for the end of all texts of a writer, and returns the words and the end of each.
 async fn read(node: &TestNode, key: &str) -> Result<Vec<(u64, Said)>, SimulationError> {
-    let (writer, system) = (
-        node.keyed(WRITERS).get(key),
-        node.cluster().system().clone(),
-    );
+    read_from(node, &node.keyed(WRITERS).get(key)).await
+}
+
+async fn read_from(
+    node: &TestNode,
+    writer: &ActorRef<Writer>,
+) -> Result<Vec<(u64, Said)>, SimulationError> {
+    let system = node.cluster().system().clone();
     let ended = async {
         while writer.open_texts().await != Ok(0) {
             sleep(SECOND).await;
@@ -168,7 +173,7 @@ async fn read(node: &TestNode, key: &str) -> Result<Vec<(u64, Said)>, Simulation
         .await
         .map_err(|_| "a text has not ended")?;
     let mut page = system
-        .subscribe(&writer, Position::START, |it, at| it.page(at))
+        .subscribe(writer, Position::START, |it, at| it.page(at))
         .await?;
     let (mut open, mut ends) = (BTreeMap::new(), Vec::new());
     for _ in 0..writer.last().await? {
@@ -216,6 +221,40 @@ async fn interrupted() -> Outcome {
         "{} words were made",
         WORDS_SENT.get()
     );
+    Ok(())
+}
+
+#[test]
+fn a_text_that_is_restored_to_its_middle_is_written_to_its_end_again() {
+    run(restored);
+}
+
+async fn restored() -> Outcome {
+    let cluster = one_node(|it| program(it).singleton(AUTHOR, Writer::spec())).await?;
+    let node = cluster.node("east", 0);
+    let [ann, bob, eve] = ["ann", "bob", "eve"].map(|it| node.keyed(WRITERS).get(it));
+    // The restore finds a text that has ended, one that is deleted, and one that is under way.
+    let texts = [
+        (node.singleton(AUTHOR), 60),
+        (ann, 60),
+        (bob, 60),
+        (eve, 250),
+    ];
+    for (writer, words) in &texts {
+        writer.write(1, *words).await?;
+    }
+    sleep(300 * MS).await;
+    let file = node.config_file().with_file_name("backup.jsonl");
+    let file = file.display();
+    command(node, &format!("backup {file}")).await;
+    assert_eq!(read(node, "bob").await?, [(60, Said::End(60))]);
+    node.keyed(WRITERS).forget("bob").await?;
+    let restore = format!("restore {file} --all --replace --prune --undo {file}.undo");
+    command(node, &restore).await;
+    for (writer, words) in texts {
+        assert_eq!(read_from(node, &writer).await?, [(words, Said::End(words))]);
+    }
+    assert_eq!(ATTEMPTS.get(), 8);
     Ok(())
 }
 
@@ -317,4 +356,10 @@ fn texts_are_whole_under_all_faults() {
 #[ignore = "slow: .ci/run planted"]
 fn finds_items_that_a_new_attempt_repeats() {
     is_found(ActorMutation::LoadsNoItems, interrupted, "does not follow");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_text_that_a_restore_cuts_short() {
+    is_found(ActorMutation::RestoreKeepsStreams, restored, "words before");
 }

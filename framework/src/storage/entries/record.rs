@@ -52,6 +52,13 @@ impl StoredState {
         self.extras().is_some_and(|it| it.spaces.outbox().is_some())
     }
 
+    pub(crate) fn outbox_life(&self) -> Option<u128> {
+        self.extras()?.spaces.0.iter().find_map(|it| match it.kind {
+            SpaceKind::Outbox { life, .. } => Some(life),
+            _ => None,
+        })
+    }
+
     /// Returns whether the record has a state, a table or a reminder.
     pub fn has_own_data(&self) -> bool {
         self.state_shape().is_some()

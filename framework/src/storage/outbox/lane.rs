@@ -68,7 +68,7 @@ pub(crate) struct SendBatch {
 /// The number of messages that the receiver has confirmed, and the fate of the next one.
 pub(crate) type BatchResult = (usize, Option<BatchFailure>);
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) struct BatchFailure {
     pub(crate) why: String,
     pub(crate) fault: BatchFault,
@@ -76,7 +76,7 @@ pub(crate) struct BatchFailure {
     pub(crate) attempted_up_to: Option<u64>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BatchFault {
     /// The cause is the receiver or the message.
     Refusal,

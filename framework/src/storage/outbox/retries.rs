@@ -6,7 +6,6 @@ use tokio::sync::watch;
 
 use crate::runtime::lock::Mutex;
 use crate::storage::StoredState;
-use crate::storage::entries::SpaceKind;
 
 /// The couriers that pause, by the lives of their outboxes.
 #[derive(Default)]
@@ -15,10 +14,8 @@ pub(crate) struct Retries(Mutex<BTreeMap<u128, watch::Sender<()>>>);
 impl Retries {
     /// Lets the courier of a record's outbox send at once, if it pauses.
     pub(crate) fn request(&self, record: &StoredState) {
-        for space in record.extras().unwrap_or_default().spaces.0 {
-            if let SpaceKind::Outbox { life, .. } = space.kind {
-                self.0.lock().remove(&life);
-            }
+        if let Some(life) = record.outbox_life() {
+            self.0.lock().remove(&life);
         }
     }
 

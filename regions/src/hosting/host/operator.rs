@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::host::reset_streaming_effects;
 use quorate::{ExitReason, Lease, SaveError, StartError, StateStore as _};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -122,7 +123,11 @@ impl LeasedSingleton {
         if !may_write().await? {
             return Ok(false);
         }
-        let saved = store.save(record.state.map(stored)).await;
+        let state = record.state.map(stored);
+        if let Some(state) = &state {
+            reset_streaming_effects(&host.system, state);
+        }
+        let saved = store.save(state).await;
         if saved.is_err() {
             // Otherwise the cleaner could delete the new spaces of a state that is in doubt.
             store.abandon();

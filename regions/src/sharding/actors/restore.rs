@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::SaveError;
+use quorate::host::reset_streaming_effects;
 
-use crate::hosting::is_vacant_for;
+use crate::hosting::{is_vacant_for, stored};
 use crate::records::Record;
 use crate::sharding::key_store::DueTimes;
 
@@ -56,10 +57,18 @@ impl ShardActors {
         if self.asleep.is_none() && record.arguments.is_none() {
             record = without_child(record);
         }
+        self.reset_effects(&record);
         let due = DueTimes::of(&record);
         let expires_at = self.data.records.save(key, record, lifetime).await?;
         self.note_restored(key, DueTimes { expires_at, ..due });
         Ok(())
+    }
+
+    /// See [`reset_streaming_effects`].
+    pub(in crate::sharding) fn reset_effects(&self, record: &Record) {
+        if let Some(state) = record.state.clone() {
+            reset_streaming_effects(&self.system, &stored(state));
+        }
     }
 
     /// Tells the status and the agendas of a restored record.

@@ -31,6 +31,7 @@ impl KeyedShard {
                 && !self.actors.has(key)
             {
                 turns.push(turn);
+                self.actors.reset_effects(record);
                 unused.push((key.as_str(), record, self.lifetime(key)));
             }
         }

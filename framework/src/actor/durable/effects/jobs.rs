@@ -10,7 +10,7 @@
 //!
 //! Outboxes take turns at the workers, and retries get only a share of those (F9).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::turns::Turns;
 
@@ -76,9 +76,8 @@ impl<Job, Slot> Jobs<Job, Slot> {
         self.known.iter_mut().map(|(id, slot)| (*id, slot))
     }
 
-    pub(super) fn slots_of(&self, life: u128) -> impl Iterator<Item = &Slot> {
-        let jobs = self.known.range((life, 0, 0)..=(life, u64::MAX, u64::MAX));
-        jobs.map(|(_, slot)| slot)
+    pub(super) fn slots_of(&self, life: u128) -> impl Iterator<Item = (&JobId, &Slot)> {
+        self.known.range((life, 0, 0)..=(life, u64::MAX, u64::MAX))
     }
 
     /// Returns the slots of the jobs that begin with this effect.
@@ -153,6 +152,18 @@ impl<Job, Slot> Jobs<Job, Slot> {
             Some(bytes) => self.keep(facts.id, bytes),
             None => drop(self.known.remove(&facts.id)),
         }
+    }
+
+    /// Forgets those of these jobs that have ended, so that a courier can add them again.
+    pub(super) fn forget_results(&mut self, ids: &BTreeSet<JobId>) {
+        self.ended.retain(|(id, bytes)| {
+            let stays = !ids.contains(id);
+            if !stays {
+                self.known.remove(id);
+                self.ended_bytes -= bytes;
+            }
+            stays
+        });
     }
 
     fn is_retry_next(&self) -> bool {

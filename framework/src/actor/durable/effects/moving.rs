@@ -60,9 +60,9 @@ impl MovingEffects {
         }
         let mut results = std::mem::take(&mut self.results);
         self.visit(|_, key, first, slot| {
-            if let Some(Ok((last, answer))) = &*slot.outcome.borrow() {
+            if matches!(*slot.outcome.borrow(), Some(Ok(_))) {
                 let of_key = results.entry(key.to_owned()).or_default();
-                of_key.add(slot.lane.clone(), first, *last, answer.clone());
+                of_key.add(slot.lane.clone(), first, slot.outcome.subscribe());
             }
         });
         self.results = results;

@@ -29,7 +29,7 @@ use crate::storage::{
     UnsentMessage, saved_at,
 };
 
-const CANCELLED: &str = "its attempt was dropped for a cancellation";
+const CANCELLED: &str = "its attempt was dropped for a cancellation or a restore";
 
 /// The runner of each kind that a system has a function for.
 #[derive(Default)]
@@ -53,6 +53,7 @@ pub(super) struct JobSlot {
     pub(super) lane: RefName,
     /// The start of the attempt, while a planned move should wait for it.
     pub(super) running_since: Option<Instant>,
+    reports_items: bool,
 }
 
 struct QueuedJob {
@@ -102,7 +103,7 @@ impl EffectRunners {
             it.jobs
                 .lock()
                 .slots_of(life)
-                .any(|it| it.running_since.is_some())
+                .any(|(_, it)| it.running_since.is_some())
         })
     }
 
@@ -121,9 +122,25 @@ impl EffectRunners {
                 // Other effects may share an attempt of a function that takes batches.
                 let is_shared = runner.function.batch_max > 1 && slot.running_since.is_some();
                 if slot.outcome.borrow().is_none() && !is_shared {
-                    let failure = BatchFault::Transient.because(CANCELLED);
-                    slot.outcome.send_replace(Some(Err(failure)));
+                    slot.cancel();
                 }
+            }
+        }
+    }
+
+    /// See [`reset_streaming_effects`](crate::host::reset_streaming_effects).
+    pub(crate) fn reset_streaming(&self, life: u128) {
+        if ActorMutation::RestoreKeepsStreams.is_planted() {
+            return;
+        }
+        for runner in self.kinds.read().values() {
+            let (mut jobs, mut cancelled) = (runner.jobs.lock(), BTreeSet::new());
+            for (id, slot) in jobs.slots_of(life).filter(|(_, it)| it.reports_items) {
+                slot.cancel();
+                cancelled.insert(*id);
+            }
+            if !cancelled.is_empty() {
+                jobs.forget_results(&cancelled);
             }
         }
     }
@@ -152,6 +169,14 @@ impl EffectRunners {
     }
 }
 
+impl JobSlot {
+    /// Makes the job fail, whatever its attempt returns or has returned.
+    fn cancel(&self) {
+        let failure = BatchFault::Transient.because(CANCELLED);
+        self.outcome.send_replace(Some(Err(failure)));
+    }
+}
+
 impl Runner {
     /// Returns the slot of a job, which is queued unless it is known.
     fn join(
@@ -176,6 +201,7 @@ impl Runner {
             lease: job.job.lease.clone(),
             lane: job.job.batch.to.clone(),
             running_since: None,
+            reports_items: job.effects()[0].reports_items(),
         };
         if !jobs.add(facts, job, slot) {
             return Err("too many effects of its kind wait on this node");
@@ -310,11 +336,16 @@ impl Runner {
                 }),
                 Err(error) => Err(BatchFault::WithoutEffect.because(&error.reason)),
             };
-            if let Some(slot) = jobs.slot(facts.id) {
+            let mut kept_bytes = None;
+            // A job that was cancelled has its outcome already.
+            if let Some(slot) = jobs.slot(facts.id)
+                && slot.outcome.borrow().is_none()
+            {
                 slot.running_since = None;
                 slot.outcome.send_replace(Some(outcome));
+                kept_bytes = answer.as_ref().ok().map(|it| it.bytes.len());
             }
-            jobs.end_attempt(*facts, answer.as_ref().ok().map(|it| it.bytes.len()));
+            jobs.end_attempt(*facts, kept_bytes);
         }
     }
 }
