@@ -50,7 +50,7 @@ pub(crate) fn forbidden<R>(code: impl FnOnce() -> R) -> R {
     current::counted(code)
 }
 
-/// Panics within [`forbidden`], except in a `Drop` during a panic, where that would end the process.
+/// Panics within [`forbidden`], except in a `Drop` during a panic, where that would abort.
 pub(crate) fn check_allowed() {
     assert!(
         !current::is_counted() || COUNT.get() != FORBIDDEN || std::thread::panicking(),

@@ -12,6 +12,7 @@
 //! index_change     keeps the outbox open until the indexes show the state             (pure)
 //! room             decides whether an outbox takes a further message                  (pure)
 //! waiting          the number and the age of the work, for the operator               (pure)
+//! problems         describes the messages that do not arrive                          (pure)
 //! shared           the outbox under its lock, with the means to wait for it
 //! courier          the task that sends them
 //! attempt          a message on its way
@@ -21,7 +22,7 @@
 //! ```
 //! The rules D1 to D12 are in `docs/internals/durable-sends.md`. The receiver decides in
 //! [`receipts`](super::receipts), and `actor/durable/once/` carries the attempts. The rules F1 to
-//! F13 are in `docs/internals/effects.md`, and `actor/durable/effects/` runs the functions.
+//! F14 are in `docs/internals/effects.md`, and `actor/durable/effects/` runs the functions.
 
 mod answers;
 mod attempt;
@@ -32,6 +33,7 @@ mod gave_up;
 mod index_change;
 mod items;
 mod lane;
+mod problems;
 mod queue;
 mod receivers;
 mod retries;

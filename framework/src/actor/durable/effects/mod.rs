@@ -12,7 +12,7 @@
 //! metrics    the numbers of one kind
 //! ```
 //! The [outbox](crate::storage) keeps the effects, and decides when one is tried again. The rules
-//! F1 to F13 are in `docs/internals/effects.md`.
+//! F1 to F14 are in `docs/internals/effects.md`.
 
 mod attempt;
 mod function;

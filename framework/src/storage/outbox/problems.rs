@@ -1,0 +1,30 @@
+//! Describes the messages of an outbox that do not arrive, for the status (D5). Pure code.
+
+use super::queue::Outbox;
+use crate::header::ref_name::RefName;
+
+impl Outbox {
+    /// Notes that the last courier has ended during a batch of a lane that was just loaded. A
+    /// message that ends its own sender would otherwise never have a result to report.
+    pub(super) fn note_interrupted(&mut self, to: &RefName) {
+        let lane = self.lanes.get(to).filter(|_| self.suspects.contains(to));
+        if let Some(stuck) = lane.and_then(|it| it.waiting.front()) {
+            let why = "its sender has failed or ended during the last attempt; see the log";
+            self.problems.insert(to.clone(), stuck.problem(why));
+        }
+    }
+
+    /// Describes one of the messages that do not arrive.
+    pub(super) fn problem(&self) -> Option<&str> {
+        self.problems.values().next().map(String::as_str)
+    }
+
+    pub(super) fn has_no_problem(&self) -> bool {
+        self.problems.is_empty() && !self.has_suspects()
+    }
+
+    /// Returns whether a problem from before the load may still exist.
+    pub(super) fn has_suspects(&self) -> bool {
+        !self.suspects.is_empty()
+    }
+}
