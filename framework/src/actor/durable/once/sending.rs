@@ -121,11 +121,7 @@ pub(super) fn send<A: Actor, M: Message>(
     };
     Ok(async move {
         let _sent = sent;
-        unpack(
-            reply
-                .await
-                .map_err(|_| Failure::Lost(CallError::NodeDown))??,
-        )
+        unpack(reply.await.ok())
     })
 }
 
@@ -152,15 +148,12 @@ pub(super) async fn send_to_endpoint<M: Message>(
         .clone()
         .receive(move || to.deliver(&head, &body, Some(port), None)))
     .map_err(Failure::Refused)?;
-    unpack(
-        reply
-            .await
-            .map_err(|_| Failure::Lost(CallError::NodeDown))??,
-    )
+    unpack(reply.await.ok())
 }
 
-/// Takes the reply out of the answer to an attempt.
-fn unpack((body, system, sender): ReceivedReply) -> Result<ReceivedReply, Failure> {
+/// Takes the reply out of the answer to an attempt, if one has come.
+fn unpack(answer: Option<Result<ReceivedReply, Failure>>) -> Result<ReceivedReply, Failure> {
+    let (body, system, sender) = answer.ok_or(Failure::Lost(CallError::NodeDown))??;
     let answer = decode_reply::<AttemptAnswer>(&body).map_err(|_| CallError::Malformed);
     let reply = answer.and_then(AttemptAnswer::into_reply);
     Ok((
