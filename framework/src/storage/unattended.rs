@@ -83,11 +83,17 @@ impl EffectResults {
     /// # Errors
     /// The store has failed, or the record has no room. The effects that it still has run again.
     pub async fn save(self, store: Arc<dyn StateStore>) -> Result<(), SaveError> {
+        let results: BTreeMap<_, _> = (self.0.into_iter())
+            .map(|(place, it)| (place, (it.has_changed().is_ok(), it.borrow().clone())))
+            .collect();
         let answer = |it: &UnsentMessage| {
             let place = |number| (it.mark.life, it.to.clone(), number);
-            let (_, outcome) = self.0.range(place(0)..=place(it.mark.number)).next_back()?;
-            let (last, answer) = outcome.borrow().clone()?.ok()?;
-            (it.mark.number <= last).then_some(answer)
+            let (_, (is_kept, outcome)) = results
+                .range(place(0)..=place(it.mark.number))
+                .next_back()?;
+            let (last, answer) = outcome.clone()?.ok()?;
+            // A restore cannot take back a result that the node no longer keeps.
+            (it.mark.number <= last && (*is_kept || !it.reports_items())).then_some(answer)
         };
         match end_unsent(store, &|it| answer(it).is_some(), &answer).await? {
             (_, 0) => Ok(()),

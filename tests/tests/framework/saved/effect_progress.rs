@@ -1,12 +1,15 @@
 //! A cancellation leaves other effects alone, and an attempt goes on after the items that are
-//! really saved (F12, F13).
+//! really saved (F12 to F14).
 
 use std::future::pending;
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::durable::{Effect, EffectError, StreamingEffect};
+use quorate::host::{MovingEffects, reset_streaming_effects};
 use quorate::prelude::*;
 use quorate::testing::Log;
+use quorate::{Lease, Shutdown, StateStore as _, Validity};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::sleep;
 
@@ -36,6 +39,10 @@ impl Clerk {
 
     pub fn counted(&mut self, numbers: Vec<u32>) {
         self.0.extend(numbers);
+    }
+
+    pub fn count_often(&mut self, times: u32, cx: &mut Context<Self>) {
+        (0..times).for_each(|_| self.count(cx));
     }
 
     pub fn numbers(&self) -> Vec<u32> {
@@ -159,4 +166,50 @@ async fn a_function_that_ignores_the_saved_items_sends_none() {
     sleep(10 * SECOND).await;
     assert!(attempts.all().len() > 1);
     assert_eq!(clerk.numbers().await, Ok(Vec::new()));
+}
+
+struct Valid;
+
+impl Validity for Valid {
+    fn is_valid(&self) -> bool {
+        true
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_move_saves_no_result_that_a_restore_has_taken_back() {
+    // A node keeps the last 4,096 results of a kind.
+    for (is_restored, later_results) in [(false, 0), (true, 0), (true, 4_200)] {
+        let (system, mut store) = (System::new("office"), ScriptedStore::default());
+        store.has_rows = true;
+        system.streaming_effect(COUNT, async |_, (), _| {
+            sleep(SECOND / 2).await;
+            Ok(())
+        });
+        let lease = Lease::new("clerk", 1, Arc::new(Valid));
+        let spec = Clerk::spec().store(store.clone()).lease(lease.clone());
+        let moved = system.spawn(spec).await.unwrap();
+        moved.count().await.unwrap();
+        sleep(SECOND / 10).await;
+        store.hold();
+        let mut moving = MovingEffects::begin(system.clone(), lease);
+        moving.attempts_ended(&|_| Shutdown::default()).await;
+
+        for _ in 0..later_results / 100 {
+            let (other, _) = clerk(&system).await;
+            other.count_often(100).await.unwrap();
+            sleep(60 * SECOND).await;
+        }
+        if is_restored {
+            reset_streaming_effects(&system, &store.load().await.unwrap().unwrap());
+        }
+        let results = moving.finish().remove("").unwrap();
+        results.save(Arc::new(store.memory.clone())).await.unwrap();
+        let runs_again = store
+            .load()
+            .await
+            .unwrap()
+            .is_some_and(|it| it.has_outbox());
+        assert_eq!(runs_again, is_restored, "after {later_results} results");
+    }
 }
