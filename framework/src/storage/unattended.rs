@@ -83,6 +83,7 @@ impl EffectResults {
     /// # Errors
     /// The store has failed, or the record has no room. The effects that it still has run again.
     pub async fn save(self, store: Arc<dyn StateStore>) -> Result<(), SaveError> {
+        // `has_changed` fails once the node has dropped a result.
         let results: BTreeMap<_, _> = (self.0.into_iter())
             .map(|(place, it)| (place, (it.has_changed().is_ok(), it.borrow().clone())))
             .collect();
