@@ -99,6 +99,8 @@ pub enum Mutation {
     TakesLateSaves,
     /// A load counts an answer that a region gave before it became a source (breaks K8).
     TrustsLaterSources,
+    /// A holder runs the effects of a record that only an earlier holder has saved (breaks K8).
+    RunsInheritedEffects,
     /// A holder forgets a loaded record while an actor runs from it (breaks K9).
     PinsNothing,
     /// A holder forgets a save that no majority has confirmed (breaks K9).

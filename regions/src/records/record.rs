@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
+use quorate::StoredState;
 use serde::{Deserialize, Serialize};
 
 use crate::id::{SHARDS, hash};
@@ -74,6 +75,16 @@ impl Record {
     pub fn size(&self) -> usize {
         let parts = self.state.iter().chain(&self.arguments);
         parts.map(|part| part.bytes.len()).sum()
+    }
+
+    /// See [`StoredState::awaits_effect`].
+    pub(super) fn awaits_effect(&self) -> bool {
+        // Each record with an outbox is on the agenda (D2), so no other one is decoded.
+        let listed = self.remind_at.and(self.state.as_ref());
+        listed.is_some_and(|it| {
+            let (shape, bytes) = (it.shape, it.bytes.to_vec());
+            StoredState { shape, bytes }.awaits_effect()
+        })
     }
 
     /// Returns the time under which an agenda lists this record.

@@ -1,10 +1,19 @@
 //! Answers are true, and those of an ordered kind come in their order (F3, F4, F6).
 
+use quorate::EffectError;
+use quorate_regions::ClusterBuilder;
+use quorate_regions::mutations::Mutation;
+use quorate_regions::testing::TestCluster;
 use tokio::time::sleep;
 
 use super::directed::run;
-use super::shop::{BEGUN, FAILURES, IS_DOWN, Kind, MS, SECOND, job, order, saved, with_shops};
+use super::shop::{
+    BEGUN, FAILURES, IS_DOWN, Kind, MS, NEVER, PATIENT, SECOND, job, order, saved, with_shops,
+};
+use crate::Outcome;
 use crate::one_node::{command, one_node, problems};
+use crate::planted::is_found;
+use crate::sweeps::REGIONS;
 
 #[test]
 fn a_failing_method_gets_the_answers_of_an_ordered_kind_in_their_order() {
@@ -46,6 +55,56 @@ fn an_effect_does_not_inherit_the_doubt_of_the_one_before() {
         assert_eq!(answers, ["doubted", "may have happened: false"]);
         Ok(())
     });
+}
+
+/// Lets the second attempt hang, and refuses all others. `BEGUN` gets the region of each.
+fn with_hanging_retry(node: ClusterBuilder) -> ClusterBuilder {
+    let region = node.config().node.region.to_string();
+    with_shops(node).effect(PATIENT, async move |_, _| {
+        BEGUN.with_borrow_mut(|it| it.push(region));
+        let hangs = BEGUN.with_borrow(Vec::len) == 2;
+        sleep(if hangs { NEVER } else { SECOND }).await;
+        Err(EffectError::permanent("access denied").without_effect())
+    })
+}
+
+/// Only the first holder's region saves that its attempt has changed nothing. That region comes
+/// back after the next holder was lost amid a second attempt.
+async fn answer_in_a_minority() -> Outcome {
+    let cluster = TestCluster::start(&REGIONS.map(|it| (it, 1)), with_hanging_retry).await?;
+    let region_of = async |attempt: usize| {
+        let begun = cluster.until(async || BEGUN.with_borrow(Vec::len) > attempt);
+        (begun.await).map(|()| BEGUN.with_borrow(|it| it[attempt].clone()))
+    };
+    cluster.settle().await?;
+    let node = cluster.any_node().await;
+    order(node, "ann", Kind::Patient, [job("pay", MS)]).await?;
+    let first = region_of(0).await?;
+    cluster.cut(&first);
+    sleep(2 * SECOND).await;
+    cluster.kill(&first).await;
+    cluster.kill(&region_of(1).await?).await;
+    cluster.heal();
+    cluster.restart(&first).await?;
+    let node = cluster.node(&first, 0);
+    let has_answer = async || saved(node, "ann").await.is_ok_and(|it| it.waiting == 0);
+    cluster.until(has_answer).await?;
+    let answers = saved(node, "ann").await?.answers;
+    assert_eq!(answers, ["may have happened: true"]);
+    Ok(())
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn an_answer_that_only_a_minority_has_saved_hides_no_later_attempt() {
+    run(answer_in_a_minority);
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_answer_that_hides_a_later_attempt() {
+    let fault = Mutation::RunsInheritedEffects;
+    is_found(fault, answer_in_a_minority, "may have happened: false");
 }
 
 #[test]

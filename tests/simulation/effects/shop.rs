@@ -16,7 +16,8 @@ pub(super) const NEVER: Duration = Duration::from_hours(24);
 pub(super) static SHOPS: Name<Shop> = Name::new("shops");
 
 static HOOK: Effect<Job, String> = Effect::new("hook").concurrency(16);
-static PATIENT: Effect<Job, String> = Effect::new("patient").concurrency(2).timeout(NEVER);
+pub(super) static PATIENT: Effect<Job, String> =
+    Effect::new("patient").concurrency(2).timeout(NEVER);
 static SYNC: Effect<Job, String> = Effect::new("sync").in_order();
 static FEED: Effect<Job> = Effect::new("feed").in_order();
 

@@ -52,6 +52,11 @@ impl StoredState {
         self.extras().is_some_and(|it| it.spaces.outbox().is_some())
     }
 
+    /// Returns whether the outbox may have an effect whose answer or items the actor wants.
+    pub fn awaits_effect(&self) -> bool {
+        self.extras().is_some_and(|it| it.effects.wants(u64::MAX))
+    }
+
     pub(crate) fn outbox_life(&self) -> Option<u128> {
         self.extras()?.spaces.0.iter().find_map(|it| match it.kind {
             SpaceKind::Outbox { life, .. } => Some(life),

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  load --> Loading -- one source, or an agreeing majority, has answered ------------+
-//!              | the regions differ                                                   |
+//!              | the regions differ, or the record has inherited effects              |
 //!              v                                                                      v
 //!  save --> Saving -- a majority has it --> Spreading -- no answer is missing --> Resting
 //! ```
@@ -131,10 +131,11 @@ impl ShardHolder {
     }
 
     pub(super) fn advance_load(&mut self, now: Time, round: u64, key: &str) {
-        let Some((record, is_safe)) = self.loaded(round, key) else {
+        let Some((row, is_safe)) = self.loaded(round, key) else {
             return self.ask(round, false);
         };
-        if !is_safe {
+        let record = row.record.clone();
+        if !is_safe || self.inherits_effects(row) {
             return self.begin_save(now, key, record);
         }
         self.rounds.remove(&round);
@@ -144,8 +145,16 @@ impl ShardHolder {
         self.forget_if_unused(key);
     }
 
-    /// Returns the record that the answers show, and whether later holders will go on from it (K8).
-    fn loaded(&self, round: u64, key: &str) -> Option<(Option<Record>, bool)> {
+    /// Returns whether an earlier holder has left open effects in this row. A minority may have a
+    /// later save of that holder, whose answer knows nothing of this holder's attempts (K8).
+    fn inherits_effects(&self, row: &Versioned) -> bool {
+        row.head.label.is_some_and(|it| it.epoch != self.epoch)
+            && row.record.as_ref().is_some_and(Record::awaits_effect)
+            && !Mutation::RunsInheritedEffects.is_planted()
+    }
+
+    /// Returns the row that the answers show, and whether later holders will go on from it (K8).
+    fn loaded(&self, round: u64, key: &str) -> Option<(&Versioned, bool)> {
         let replies = self.rounds[&round].replies();
         let rows = replies.filter_map(|(region, reply)| match reply {
             RecordReply::Loaded(row) => Some((region, row)),
@@ -161,7 +170,7 @@ impl ShardHolder {
             .clone()
             .find(|(region, row)| is_source(*region) && is_own(row))
         {
-            return Some((row.record.clone(), true));
+            return Some((row, true));
         }
         let rows: Vec<&Versioned> = rows.map(|(_, row)| row).collect();
         let lacking = usize::from(Mutation::LoadsFromTooFew.is_planted());
@@ -183,7 +192,7 @@ impl ShardHolder {
         };
         // A floor rises only over keys whose deletion a majority has (K11).
         let is_safe = !last.head.has_row || rows.iter().filter(agrees).count() >= self.quorum();
-        Some((last.record.clone(), is_safe))
+        Some((last, is_safe))
     }
 
     pub(super) fn advance_save(&mut self, now: Time, round: u64, key: &str) {
