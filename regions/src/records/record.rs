@@ -77,13 +77,13 @@ impl Record {
         parts.map(|part| part.bytes.len()).sum()
     }
 
-    /// See [`StoredState::awaits_effect`].
-    pub(super) fn awaits_effect(&self) -> bool {
+    /// See [`StoredState::has_open_effect`].
+    pub(super) fn has_open_effect(&self) -> bool {
         // Each record with an outbox is on the agenda (D2), so no other one is decoded.
         let listed = self.remind_at.and(self.state.as_ref());
         listed.is_some_and(|it| {
             let (shape, bytes) = (it.shape, it.bytes.to_vec());
-            StoredState { shape, bytes }.awaits_effect()
+            StoredState { shape, bytes }.has_open_effect()
         })
     }
 

@@ -53,7 +53,7 @@ impl StoredState {
     }
 
     /// Returns whether the outbox may have an effect whose answer or items the actor wants.
-    pub fn awaits_effect(&self) -> bool {
+    pub fn has_open_effect(&self) -> bool {
         self.extras().is_some_and(|it| it.effects.wants(u64::MAX))
     }
 

@@ -149,7 +149,7 @@ impl ShardHolder {
     /// later save of that holder, whose answer knows nothing of this holder's attempts (K8).
     fn inherits_effects(&self, row: &Versioned) -> bool {
         row.head.label.is_some_and(|it| it.epoch != self.epoch)
-            && row.record.as_ref().is_some_and(Record::awaits_effect)
+            && row.record.as_ref().is_some_and(Record::has_open_effect)
             && !Mutation::RunsInheritedEffects.is_planted()
     }
 
