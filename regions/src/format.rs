@@ -29,7 +29,7 @@ impl FormatVersion {
     pub(crate) const PAGES: Self = Self(4);
     /// The version that has brought replicas without records.
     pub(crate) const THIN_REPLICAS: Self = Self(5);
-    /// The version that has brought durable messages with a return address.
+    /// The version that has brought durable messages with a return address, and named databases.
     pub(crate) const CALLS: Self = Self(6);
     /// The newest version of a published build.
     const NEWEST: Self = Self::CALLS;

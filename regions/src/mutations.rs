@@ -101,6 +101,8 @@ pub enum Mutation {
     TrustsLaterSources,
     /// A holder runs the effects of a record that only an earlier holder has saved (breaks K8).
     RunsInheritedEffects,
+    /// A shard without a marker does not wait for a listed database that is silent (breaks P4).
+    SkipsSilentDatabase,
     /// A holder forgets a loaded record while an actor runs from it (breaks K9).
     PinsNothing,
     /// A holder forgets a save that no majority has confirmed (breaks K9).

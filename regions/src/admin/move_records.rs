@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::config::StoreKind;
+use crate::persistence::MoveOrder;
 use crate::sharding::ReadError;
 
 use super::node::{AdminNode, AdminReply, CONFLICT, NOT_FOUND, json};
@@ -21,18 +21,14 @@ pub(crate) struct MoveProgress {
 
 /// Begins the move of each shard that needs one. The request may be repeated.
 pub(super) async fn begin(node: &AdminNode, name: &str, to: &str) -> AdminReply {
-    let unknown = |_| (NOT_FOUND, format!("the node knows no store {to:?}"));
-    let to: StoreKind = to.parse().map_err(unknown)?;
+    let order: MoveOrder = to.parse().map_err(|why| (NOT_FOUND, why))?;
     let records = node.records_of(name)?;
     let name = full_name(records);
-    let (remaining, obstacle) = match records.move_to(to).await {
-        Ok(mut shards) => {
-            shards.retain(|it| !it.is_settled_in(to));
-            (
-                Some(shards.len()),
-                shards.into_iter().find_map(|it| it.problem),
-            )
-        }
+    let (remaining, obstacle) = match records.move_to(&order).await {
+        Ok(shards) => (
+            Some(shards.len()),
+            shards.into_iter().find_map(|it| it.problem),
+        ),
         Err(error @ ReadError::Unreachable(_)) => (None, Some(error.to_string())),
         Err(error) => {
             let why = match error {

@@ -6,7 +6,8 @@ use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 
 use super::backup::BackupCommand;
-use crate::config::{RegionName, StoreKind};
+use crate::config::{RegionName, StoreName};
+use crate::persistence::MoveOrder;
 
 /// Shows and operates a cluster.
 ///
@@ -37,6 +38,11 @@ pub(super) enum CliCommand {
     Check {
         /// The file
         file: PathBuf,
+    },
+    /// Run each statement on a scratch shard of a database, and say what fails; needs no cluster
+    CheckDatabase {
+        /// The database, or postgres for [postgres]; without it, all that the file's region uses
+        name: Option<StoreName>,
     },
     /// Show which nodes discovery finds for each region, and whether they answer
     Discover {
@@ -164,13 +170,16 @@ pub(super) enum Question {
         #[arg(long)]
         yes: bool,
     },
-    /// Move the records of a name to another store, while calls go on
+    /// Move the records of a name to another store or to several, while calls go on
     MoveRecords {
         /// The name of keyed actors or of a cluster supervisor
         name: String,
-        /// The store
-        #[arg(long, value_name = "regions|postgres")]
-        to: StoreKind,
+        /// The store: regions, postgres, or databases that share the shards, such as a,b,c
+        #[arg(long, value_name = "STORES")]
+        to: MoveOrder,
+        /// Let the records of a confined place leave its regions
+        #[arg(long)]
+        leave_confinement: bool,
     },
     /// Let regions vote whose sections are in the file, and whose nodes run
     AddRegion {

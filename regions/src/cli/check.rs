@@ -56,7 +56,7 @@ fn warn_of_default_homes(config: &Config, printer: &mut Printer<'_>) {
     };
     for (name, section) in &config.singletons {
         let name = name.as_str();
-        let has_shards = config.places(name).is_some() || config.stores().names.contains_key(name);
+        let has_shards = config.places(name).is_some() || config.names_store(name);
         if section.scope == SingletonScope::Global && config.has_default_home(name) && !has_shards {
             printer.line(format_args!(
                 "Warning: [singletons.{name}] has no `home`. A singleton then runs in {first}, which is first in the alphabet; list the regions in the order that suits its callers."

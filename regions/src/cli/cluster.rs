@@ -211,7 +211,12 @@ async fn answer(
             });
             done(printer, allowed.await?)
         }
-        Question::MoveRecords { name, to } => {
+        Question::MoveRecords {
+            name,
+            mut to,
+            leave_confinement,
+        } => {
+            to.leaves_confinement = leave_confinement;
             let begin = |node: ActorRef<Inspector>| {
                 let (name, to) = (name.clone(), to.to_string());
                 async move {
@@ -224,7 +229,7 @@ async fn answer(
                 let first = any_inspector(client, region).await?;
                 read(&ask_about_name(client, first, begin).await?)
             };
-            move_records::follow(printer, to, ask).await?
+            move_records::follow(printer, &to.stores, ask).await?
         }
         Question::AddRegion { regions, two } => {
             change_regions(client, printer, regions::addition(config, regions, two)?).await?

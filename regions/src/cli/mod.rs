@@ -6,6 +6,7 @@
 //!
 //! - `arguments`: the command line.
 //! - `check` reads a file; `discover` looks its nodes up, and tries each. Neither needs a cluster.
+//! - `check_database`: tries the databases of a file.
 //! - `rights`: the part of `check` about who may do what; `issue` writes a credential.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
 //! - `disks`: asks the nodes that are no members about their disks.
@@ -21,6 +22,7 @@ mod archive;
 mod arguments;
 mod backup;
 mod check;
+mod check_database;
 mod cluster;
 mod discover;
 mod disks;
@@ -137,6 +139,10 @@ async fn parse_and_run(arguments: Vec<OsString>, mut printer: Printer<'_>) -> Ex
         }
         CliCommand::Check { file } => match Config::load(file) {
             Ok(config) => check::check(&config, &mut printer),
+            Err(error) => printer.fail(error),
+        },
+        CliCommand::CheckDatabase { name } => match load(arguments.config) {
+            Ok(config) => check_database::check(&config, name, &mut printer).await,
             Err(error) => printer.fail(error),
         },
         CliCommand::Discover { file } => match load(file) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Exit;
 use crate::admin::MoveProgress;
-use crate::config::StoreKind;
+use crate::config::StoreName;
 use crate::terminal::Printer;
 
 /// The time between two requests.
@@ -13,7 +13,7 @@ const ASK_EVERY: Duration = Duration::from_secs(1);
 /// Repeats the request `ask` until all shards have arrived, and prints each change.
 pub(super) async fn follow<F>(
     printer: &mut Printer<'_>,
-    to: StoreKind,
+    to: &[StoreName],
     ask: impl Fn() -> F,
 ) -> Result<Exit, String>
 where
@@ -27,8 +27,14 @@ where
             obstacle,
         } = ask().await?;
         if remaining == Some(0) {
+            let stores: Vec<_> = to.iter().map(ToString::to_string).collect();
+            let line = match to {
+                [only] if !only.is_named() => format!("`store = \"{only}\"` into"),
+                _ => format!("{stores:?} into `databases` in"),
+            };
             printer.good(format!(
-                "the records of {name} are in {to}; write `store = \"{to}\"` into the nodes' files"
+                "the records of {name} are in {}; write {line} the nodes' files",
+                stores.join(", ")
             ));
             return Ok(Exit::Well);
         }

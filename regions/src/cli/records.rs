@@ -21,6 +21,11 @@ pub(super) fn amounts(printer: &mut Printer<'_>, records: &JsonRecords) {
     let rows = records.names.iter().map(|named| {
         let (it, mut notes) = (&named.usage, Vec::new());
         let stores: Vec<_> = it.stores.iter().map(ToString::to_string).collect();
+        let shards: Vec<_> = it
+            .shards
+            .iter()
+            .map(|(store, count)| format!("{store} ({count})"))
+            .collect();
         if it.undeliverable > 0 {
             notes.push(format!(
                 "{} reminders cannot be delivered",
@@ -32,7 +37,11 @@ pub(super) fn amounts(printer: &mut Printer<'_>, records: &JsonRecords) {
         }
         [
             named.name.clone(),
-            stores.join(" and "),
+            if shards.is_empty() {
+                stores.join(" and ")
+            } else {
+                shards.join(", ")
+            },
             it.records.to_string(),
             size(it.bytes),
             it.reminded.to_string(),

@@ -69,6 +69,7 @@ impl PartialEq for Config {
             && (&self.timings, &self.formation) == (&other.timings, &other.formation)
             && (&self.regions, &self.singletons) == (&other.regions, &other.singletons)
             && self.stores() == other.stores()
+            && self.later().databases == other.later().databases
             && self.archive() == other.archive()
             && self.later().failback_after == other.later().failback_after
             && self.later().places == other.later().places

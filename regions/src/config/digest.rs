@@ -23,6 +23,10 @@ impl Config {
         singletons.extend(places.map(|(name, places)| format!("{name}={places:?}")));
         let unplaced = self.later().unplaced.iter();
         singletons.extend(unplaced.map(|name| format!("{name}=unplaced")));
+        let lists = self.later().databases.lists.iter();
+        singletons.extend(lists.map(|(name, lists)| format!("{name}={lists:?}")));
+        let confined = self.confined().iter();
+        singletons.extend(confined.map(|(name, it)| format!("{name}={}", it.confinement)));
         [
             format!("{:?} {:?}", self.cluster.name, self.cluster.survive),
             format!("{:?}", self.timings),

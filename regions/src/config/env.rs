@@ -17,7 +17,9 @@ use super::nearest::nearest;
 use super::problem::{Origin, Problems};
 use super::problem_kind::ProblemKind;
 use super::raw::{Raw, RawTable, Value};
-use super::schema::{DiscoveryConfig, RegionKeys, SECTIONS, SingletonKeys};
+use super::schema::{
+    ArchiveKeys, DiscoveryConfig, PostgresKeys, RegionKeys, SECTIONS, SingletonKeys,
+};
 
 const PREFIX: &str = "QUORATE_";
 /// Variables of the command `quorate` and of the framework, which override no key.
@@ -129,9 +131,21 @@ fn known(root: &RawTable) -> BTreeMap<String, Vec<Vec<String>>> {
         for key in SingletonKeys::NAMES.iter().filter(|key| **key != "places") {
             add(&["singletons", name, key]);
         }
-        let places = singleton.as_table().and_then(|it| it.get("places"));
-        for (place, _) in places.and_then(Raw::as_table).into_iter().flatten() {
-            add(&["singletons", name, "places", place]);
+        for key in ["places", "databases"] {
+            let places = singleton.as_table().and_then(|it| it.get(key));
+            for (place, _) in places.and_then(Raw::as_table).into_iter().flatten() {
+                add(&["singletons", name, key, place]);
+            }
+        }
+    }
+    for (section, keys) in [
+        ("databases", PostgresKeys::NAMES),
+        ("archives", ArchiveKeys::NAMES),
+    ] {
+        for (name, _) in named(section) {
+            for key in keys {
+                add(&[section, name, key]);
+            }
         }
     }
     known

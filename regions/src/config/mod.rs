@@ -45,13 +45,13 @@
 //! `schema` is the table of all keys, and `macros` makes types, readers and documentation of it.
 //! A text becomes a tree with positions (`raw`), which `env` changes. Each `key` finds its field in
 //! the tree (`read`) and converts it (`values`). `check` has the rules between keys, and returns
-//! the `checked` result with its `stores`. `section` encodes a region for other nodes.
-//! Only this file reads the disk, the environment and the
-//! host name.
+//! the `checked` result with its `stores` and `databases`. `section` encodes a region for other
+//! nodes. Only this file reads the disk, the environment and the host name.
 
 mod builder;
 mod check;
 mod checked;
+mod databases;
 mod digest;
 mod duration;
 mod env;
@@ -75,6 +75,7 @@ use std::path::Path;
 
 pub use self::builder::{ConfigBuilder, Setting};
 pub use self::checked::Config;
+pub(crate) use self::databases::{ConfinedNames, Confinement, StoreName};
 pub(crate) use self::digest::COMMON_SECTIONS;
 pub use self::host_port::HostPort;
 #[cfg(feature = "admin")]

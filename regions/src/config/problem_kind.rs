@@ -230,6 +230,14 @@ pub enum ProblemKind {
         /// An alternative that works now.
         instead: &'static str,
     },
+    /// A database, a place or an archive does not fit the rest of the file.
+    #[non_exhaustive]
+    Conflict {
+        /// The cause.
+        why: String,
+        /// The correction.
+        instead: String,
+    },
 }
 
 impl fmt::Display for ProblemKind {
@@ -337,6 +345,7 @@ impl ProblemKind {
             ),
             Self::Excluded { with } => write!(f, "it cannot be used together with {with}"),
             Self::Unused { without } => write!(f, "it has no effect without {without}"),
+            Self::Conflict { why, .. } => f.write_str(why),
             Self::NotYet { feature, .. } => write!(f, "this version does not support {feature}"),
         }
     }
@@ -443,6 +452,7 @@ impl ProblemKind {
             ),
             Self::Excluded { .. } => f.write_str("only one of them"),
             Self::Unused { without } => write!(f, "nothing, or also {without}"),
+            Self::Conflict { instead, .. } => f.write_str(instead),
             Self::Syntax { instead, .. }
             | Self::CannotSurvive { instead, .. }
             | Self::NotYet { instead, .. } => f.write_str(instead),

@@ -16,6 +16,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::databases::StoreName;
 use super::host_port::HostPort;
 use super::key::Key;
 use super::macros::{key, key_doc, keys, methods, section};
@@ -39,7 +40,9 @@ pub(super) const ROOT: &[&str] = &[
     "tls",
     "admin",
     "postgres",
+    "databases",
     "archive",
+    "archives",
     "regions",
     "singletons",
 ];
@@ -242,7 +245,8 @@ section! {
 }
 
 section! {
-    /// `[postgres]`. Needs the feature `postgres` of this crate.
+    /// `[postgres]`, whose keys `[databases.NAME]` has too. Needs the feature `postgres` of this
+    /// crate.
     #[non_exhaustive]
     pub struct PostgresConfig from PostgresKeys in "[postgres]" {
         /// A file with the URL of the database: `postgres://USER:PASSWORD@HOST/DATABASE`. It is
@@ -257,6 +261,9 @@ section! {
         connections: u16 = { integer in 1..=1_024, default 8 },
         /// How long a request is tried while the database fails or is silent.
         timeout: Duration = { duration in "100ms"..="10m", default "4s" },
+    }
+    also {
+        regions: Vec<RegionName> = { names, optional, example ["eu-central", "eu-west"] },
     }
 }
 
@@ -370,6 +377,7 @@ section! {
     }
     also {
         store: Option<StoreKind> = { store, optional },
+        databases: Vec<StoreName> = { names, optional },
         failback_after: Duration = { duration in "1s"..="24h", default "5m" },
         places: PlaceRegions = { places, optional },
         unplaced: bool = { boolean, default false, example true },

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::checked::Config;
+use super::databases::DatabaseSettings;
 use super::read::Section;
 use super::schema::{ArchiveConfig, PostgresConfig, SingletonKeys};
 use super::words::{Failback, StoreKind};
@@ -39,6 +40,7 @@ pub(super) type PlaceRegions = BTreeMap<PlaceName, Vec<RegionName>>;
 #[derive(Clone, PartialEq)]
 pub(super) struct LaterSettings {
     pub(super) stores: StoresConfig,
+    pub(super) databases: DatabaseSettings,
     pub(super) archive: Option<ArchiveConfig>,
     /// `failback_after`, for the names that have this key.
     pub(super) failback_after: BTreeMap<ResourceName, Duration>,
@@ -70,6 +72,12 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
     stores: StoresConfig {
         postgres: None,
         names: BTreeMap::new(),
+    },
+    databases: DatabaseSettings {
+        sections: BTreeMap::new(),
+        lists: BTreeMap::new(),
+        confined: BTreeMap::new(),
+        archives: BTreeMap::new(),
     },
     archive: None,
     failback_after: BTreeMap::new(),

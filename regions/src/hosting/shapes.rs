@@ -8,11 +8,12 @@
 use quorate::host::StoredTypes;
 use quorate::{StoredState, message};
 
-use crate::config::StoreKind;
+use crate::config::StoreName;
+use crate::id::hash;
 use crate::lease::State;
 use crate::records::{Record, SavedShapes};
 
-/// The capabilities for stores differ from this number in the last byte only.
+/// The capabilities for stores differ from this number in the last four bytes only.
 const STORE_SHAPES: u64 = 0x5354_4f52_4500_0000;
 
 /// The shapes that saved data has, or that a program reads.
@@ -43,8 +44,8 @@ impl Shapes {
     /// Adds the capabilities that a shard needs which saves in `store` and copies from `source`.
     pub(crate) fn with_needed(
         mut self,
-        store: Option<StoreKind>,
-        source: Option<StoreKind>,
+        store: Option<&StoreName>,
+        source: Option<&StoreName>,
     ) -> Self {
         self.states.extend(store.map(saves_in));
         self.states.extend(source.map(reads_from));
@@ -52,10 +53,10 @@ impl Shapes {
     }
 
     /// Adds the capabilities of a node that reaches these stores. Its file may name one of them.
-    pub(crate) fn with_stores(
+    pub(crate) fn with_stores<'a>(
         mut self,
-        reached: impl Iterator<Item = StoreKind>,
-        named: Option<StoreKind>,
+        reached: impl Iterator<Item = &'a StoreName>,
+        named: Option<&StoreName>,
     ) -> Self {
         self.states.push(StoredState::PACKED_SHAPE);
         for store in reached {
@@ -69,7 +70,7 @@ impl Shapes {
 
     fn without_capabilities(&self) -> Self {
         let mut types = self.clone();
-        let is_type = |it: &u64| it & !0xff != STORE_SHAPES && *it != StoredState::PACKED_SHAPE;
+        let is_type = |it: &u64| it >> 32 != STORE_SHAPES >> 32 && *it != StoredState::PACKED_SHAPE;
         types.states.retain(is_type);
         types
     }
@@ -162,15 +163,16 @@ impl From<SavedShapes> for Shapes {
 }
 
 /// Returns the capability to copy records from a store. Nodes send it, so it never changes.
-fn reads_from(store: StoreKind) -> u64 {
+fn reads_from(store: &StoreName) -> u64 {
     match store {
-        StoreKind::Regions => STORE_SHAPES,
-        StoreKind::Postgres => STORE_SHAPES + 2,
+        StoreName::Regions => STORE_SHAPES,
+        StoreName::Postgres => STORE_SHAPES + 2,
+        StoreName::Named(name) => STORE_SHAPES ^ (hash(&[name.as_str()]) & 0xffff_fffe),
     }
 }
 
 /// Returns the capability to run a shard whose marker names this store.
-fn saves_in(store: StoreKind) -> u64 {
+fn saves_in(store: &StoreName) -> u64 {
     reads_from(store) + 1
 }
 
@@ -188,9 +190,7 @@ mod tests {
         assert_eq!(shapes(&[2, 1], &[5]).before_upgrade(), shapes(&[1], &[5]));
         assert_eq!(shapes(&[], &[6, 5]).before_upgrade(), shapes(&[], &[5]));
         for types in [shapes(&[], &[]), shapes(&[1], &[])] {
-            let node = types
-                .clone()
-                .with_stores([StoreKind::Regions].into_iter(), None);
+            let node = types.clone().with_stores([StoreName::Regions].iter(), None);
             assert_eq!([&node.before_upgrade(), &node.written()], [&types; 2]);
         }
     }

@@ -15,8 +15,8 @@ mod shard;
 
 pub(crate) use attachment::{AttachedText, Attachment};
 pub(crate) use hash::{TextHash, hash, hash_bytes, mix};
-pub(crate) use name::PlaceName;
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
+pub(crate) use name::{DatabaseName, PlaceName};
 pub(crate) use shard::{Part, SHARDS, ShardName, ShardSets, name_of, shard_of, unsharded};
 #[cfg(feature = "admin")]
 pub(crate) use shard::{label_of, short};

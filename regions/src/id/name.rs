@@ -130,6 +130,8 @@ name_type!(
 
 /// Name of a place. It has the rule of regions, because each region is a place of a regional name.
 pub(crate) type PlaceName = RegionName;
+/// Name of a database, as in `[databases.eu]`. It is often that of a place.
+pub(crate) type DatabaseName = RegionName;
 
 impl From<&NodeName> for ResourceName {
     fn from(node: &NodeName) -> Self {

@@ -24,6 +24,7 @@ use crate::sharding::{
 use crate::singleton::Event;
 
 use super::cluster::{Cluster, ExpireOnDrop, StopNotice, join_until_signal};
+use super::confine::ConfinedByProgram;
 use super::error::JoinError;
 use super::in_cluster::NodeNames;
 use super::indexes::ProgramIndexes;
@@ -54,6 +55,7 @@ pub struct ClusterBuilder {
     indexes: ProgramIndexes,
     schemas: Option<String>,
     pub(super) types: ProgramTypes,
+    pub(super) confined: ConfinedByProgram,
 }
 
 impl ClusterBuilder {
@@ -67,6 +69,7 @@ impl ClusterBuilder {
             indexes: ProgramIndexes::default(),
             schemas: None,
             types: ProgramTypes::default(),
+            confined: ConfinedByProgram::default(),
         }
     }
 
@@ -365,10 +368,12 @@ impl ClusterBuilder {
             older,
             indexes,
             schemas,
+            confined,
             ..
         } = self;
         let config = config.with_agreed_settings().map_err(JoinError::Config)?;
         indexes.check()?;
+        confined.check(&config)?;
         let schemas = SchemaFile::parse(&schemas.unwrap_or_default())
             .map_err(|error| JoinError::Schemas(error.to_string()))?;
         #[cfg(feature = "test-util")]
@@ -380,7 +385,7 @@ impl ClusterBuilder {
         for function in effects {
             node.app.add_effect(function);
         }
-        let mut registrar = Registrar::new(&config, &node, older, indexes);
+        let mut registrar = Registrar::new(&config, &node, older, indexes, confined);
         let mut typed = BTreeMap::new();
         for (name, make) in registrations {
             if typed.contains_key(name) {

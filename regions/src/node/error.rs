@@ -7,6 +7,7 @@ use quorate::host::PrivateText;
 use quorate::remote::{BindError, LookupError};
 
 use crate::certificates::CertificatesError;
+use crate::config::StoreName;
 use crate::id::{ConfigVersion, NameError, RegionName};
 use crate::lease::TimingError;
 use crate::replica;
@@ -148,6 +149,21 @@ pub enum JoinError {
     NamesCollide(&'static str, &'static str),
     /// The file of [`ClusterBuilder::schemas`](crate::ClusterBuilder::schemas) has this mistake.
     Schemas(String),
+    /// The section `[databases.NAME]` with this name cannot be used, for this reason. The database
+    /// was not asked.
+    Database(String, String),
+    /// The program [confines](crate::ClusterBuilder::confine) this name or place, such as
+    /// `patients@eu`, and the configuration does not. Nothing of it was saved.
+    NotConfined(String),
+}
+
+impl JoinError {
+    pub(super) fn of_database((name, why): (StoreName, String)) -> Self {
+        match name {
+            StoreName::Named(name) => Self::Database(name.to_string(), why),
+            _ => Self::Postgres(why),
+        }
+    }
 }
 
 impl From<InvalidName> for JoinError {
@@ -173,7 +189,9 @@ impl fmt::Display for JoinError {
             Self::Listen(error) => error.fmt(f),
             Self::Admin(error) => write!(f, "cannot answer over HTTP; check the keys of [admin]: {error}"),
             Self::Postgres(reason) => write!(f, "cannot use the section [postgres]: {reason}"),
-            Self::StoreOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have a store; remove `store` from [singletons.{name}]"),
+            Self::Database(name, reason) => write!(f, "cannot use the section [databases.{name}]: {reason}"),
+            Self::NotConfined(name) => write!(f, "the program confines {name}, and the configuration does not; its section in [singletons] needs `places` and `databases`, and each of those databases needs `regions`"),
+            Self::StoreOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have a store; remove `store` from [singletons.{name}], or `databases`"),
             Self::LifetimeOfSingleton(name) => write!(f, "only the state of keyed actors has a lifetime; remove `forget_after` from the spec of the singleton {name}"),
             Self::PlacesOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have places; write `home` instead of `places` in [singletons.{name}]"),
             Self::PlaceOrRegion(name) => write!(f, "{name} cannot change between `scope = \"region\"` and a place with the name of a region, because `at` would lead to two actors; undo the change, or use another name"),
@@ -208,6 +226,8 @@ impl std::error::Error for JoinError {
             Self::Timing(error) => Some(error),
             Self::Access(_)
             | Self::Postgres(_)
+            | Self::Database(..)
+            | Self::NotConfined(_)
             | Self::StoreOfSingleton(_)
             | Self::LifetimeOfSingleton(_)
             | Self::PlacesOfSingleton(_)

@@ -6,6 +6,7 @@
 //!   actors their refs, and `locator` finds those of other regions.
 //! - `send_by_name`: durable sends to those names; `workflows` adds workflows to them.
 //! - `program_types`: the registered types, for the schema check; `indexes` has the indexes.
+//! - `confine`: the places whose data the program keeps in their regions.
 //! - `runtime`: the threads, systems and tasks of a node; `connections` configures its sessions.
 //! - `client`, `explorer`: a program outside of the cluster; `lookup` finds actors on a given node.
 //! - `guard`: the parent process that releases a dead node's leases.
@@ -22,6 +23,7 @@
 mod builder;
 mod client;
 mod cluster;
+mod confine;
 mod connections;
 mod error;
 mod explorer;

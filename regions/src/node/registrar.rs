@@ -10,10 +10,11 @@ use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::{ResourceId, ResourceName};
 use crate::sharding::{
     HostedName, HostedShard, KeyedName, NamedRecords, NodeStores, OlderArguments, PlacedName,
-    Places, RunningActors, ShardFactory, intern,
+    Places, RunningActors, ShardFactory, StoreRules, intern,
 };
 use crate::singleton::RegisteredResource;
 
+use super::confine::ConfinedByProgram;
 use super::error::JoinError;
 use super::in_cluster::SingletonRefs;
 use super::indexes::ProgramIndexes;
@@ -27,6 +28,7 @@ pub(super) type MakeShardFactory =
 /// The parts of a starting node that a registration needs, and the results of all registrations.
 pub(super) struct Registrar<'a> {
     config: &'a Config,
+    confined: ConfinedByProgram,
     locator: Locator,
     pub(super) system: System,
     pub(super) older: OlderArguments,
@@ -46,6 +48,7 @@ impl<'a> Registrar<'a> {
         node: &NodeRuntime,
         older: OlderArguments,
         indexes: ProgramIndexes,
+        confined: ConfinedByProgram,
     ) -> Self {
         let stores = Arc::new(NodeStores {
             stores: Arc::clone(&node.stores),
@@ -55,6 +58,7 @@ impl<'a> Registrar<'a> {
         });
         Self {
             config,
+            confined,
             locator: Locator::new(&node.app_sessions, node.regions.regions().clone()),
             system: node.app.clone(),
             older,
@@ -74,7 +78,7 @@ impl<'a> Registrar<'a> {
         mut spec: Option<ChildSpec<A>>,
     ) -> Result<SingletonRefs<A>, JoinError> {
         let text = name.as_str();
-        if self.stores.stores.configured(text).is_some() {
+        if self.config.names_store(text) {
             return Err(JoinError::StoreOfSingleton(text));
         }
         if self.config.places(text).is_some() {
@@ -120,11 +124,15 @@ impl<'a> Registrar<'a> {
         actors: Option<&Arc<dyn ShardFactory>>,
     ) -> Result<NamedRecords, JoinError> {
         let shards = name.shards()?;
+        let is_home = name
+            .place
+            .as_ref()
+            .is_none_or(|it| it.1.contains(&self.config.node.region));
         let hosted = Arc::new(HostedName::new(
             name.label,
-            name.name,
+            StoreRules::new(self.config, name, self.confined.has(name)),
             shards.clone(),
-            actors.is_some(),
+            actors.is_some() && is_home,
             self.config.is_paused(name.name),
             &self.stores,
         ));

@@ -6,48 +6,60 @@ use std::time::Duration;
 use quorate::{SaveError, Storing};
 use tokio::sync::Semaphore;
 
-use crate::config::StoreKind;
+use crate::config::{Confinement, StoreName};
 use crate::hosting::{LeaseProblems, Task};
-use crate::persistence::{IndexFunction, LeaseRows, ShardStore, StoreIdentity};
+use crate::persistence::{IndexFunction, LeaseRows, ShardPresence, ShardStore, StoreIdentity};
 use crate::records::{Record, WallTime};
 
 use super::migration::Marker;
 
 /// The stores, the clock and the lease of one shard.
 pub(crate) trait ShardBackend: Send + Sync + 'static {
-    /// Returns the store for a shard without a marker, as soon as the regions write the format that
-    /// has records. All shards of a name get the same one.
-    fn first_store(&self) -> Task<StoreKind>;
+    /// Returns the database for a shard without a marker, if its name lists databases (P4).
+    fn first_database(&self) -> Storing<Option<StoreName>>;
+
+    /// Returns the store for any other shard without a marker, as soon as the regions write the
+    /// format that has records. All shards of a name get the same one.
+    fn first_store(&self) -> Task<StoreName>;
 
     /// Returns the reason why `first_store` does not complete.
     fn why_no_store(&self) -> Task<SaveError>;
 
     /// Returns the store that this node's file would choose.
-    fn named_store(&self) -> StoreKind;
+    fn named_store(&self) -> StoreName;
 
     /// Returns the reason why this node may not run a shard with this marker.
     fn refusal(&self, marker: &Marker) -> Option<String>;
 
     /// Prepares a store before a marker names it. Returns the identity for that marker.
     /// `known` is the identity in the present marker, if the shard has one.
-    fn claim(&self, store: StoreKind, known: Option<StoreIdentity>) -> Storing<StoreIdentity>;
+    fn claim(&self, store: &StoreName, known: Option<StoreIdentity>) -> Storing<StoreIdentity>;
+
+    /// Returns the regions to which this node's file confines a store.
+    fn confinement(&self, store: &StoreName) -> Confinement;
+
+    /// Returns the traces of the shard in a database; `None` if this node does not reach it.
+    fn presence(&self, store: &StoreName) -> Option<Storing<ShardPresence>>;
+
+    /// Ends the claim on a database that has no records of the shard any more.
+    fn release(&self, store: &StoreName, identity: StoreIdentity) -> Storing<()>;
 
     /// Opens the shard in a store. Fails if the node's file does not describe the store.
     fn open(
         &self,
-        store: StoreKind,
+        store: &StoreName,
         identity: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError>;
 
     /// Opens the rows of the shard in a store.
     fn open_rows(
         &self,
-        store: StoreKind,
+        store: &StoreName,
         identity: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError>;
 
     /// Returns whether a store has rows of the shard that a lost cluster has left.
-    fn inherits_rows(&self, store: StoreKind) -> Storing<bool>;
+    fn inherits_rows(&self, store: &StoreName) -> Storing<bool>;
 
     fn rows(&self) -> &LeaseRows;
 

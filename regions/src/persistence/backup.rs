@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use quorate::SaveError;
 
-use crate::config::StoreKind;
+use crate::config::StoreName;
 use crate::mutations::Mutation;
 use crate::records::{KeyRange, PAGE_KEYS_MAX, PageRoom, Record, RecordPage, WallTime};
 
@@ -80,7 +80,8 @@ impl ShardRecords {
         }
         if layout
             .marker
-            .is_some_and(|it| it.store == StoreKind::Regions)
+            .as_ref()
+            .is_some_and(|it| it.store == StoreName::Regions)
         {
             layout.store.save_many(saves).await?;
         } else {

@@ -36,10 +36,14 @@ pub(crate) use indexes::{
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
 pub(crate) use key_locks::KeyLocks;
 pub(crate) use lifetime::first_end;
-pub(crate) use migration::{Marker, MoveStage, is_blank};
+pub(crate) use migration::{Marker, MoveOrder, MoveStage, ShardPresence, ShardStorage, is_blank};
+#[cfg(all(feature = "cli", feature = "postgres"))]
+pub(crate) use postgres::DatabaseTrial;
 pub(crate) use quorum::QuorumStore;
 #[cfg(feature = "admin")]
 pub(crate) use rows::restored_space;
 pub(crate) use rows::{LastRecord, LeaseRows, SingletonRows};
-pub(crate) use shard_records::{ShardRecords, ShardStorage, ViewedRecord};
-pub(crate) use stores::{StoreIdentity, Stores};
+pub(crate) use shard_records::{ShardRecords, ViewedRecord};
+pub(crate) use stores::{DatabaseMaker, StoreIdentity, Stores};
+#[cfg(feature = "test-util")]
+pub(crate) use stores::{ExternalStore, View};

@@ -9,16 +9,14 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use quorate::host::{Mutex, erased};
 use quorate::{SaveError, StateStore};
-use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
 
-use crate::config::StoreKind;
 use crate::hosting::LeaseProblems;
 use crate::hosting::Shapes;
 use crate::lease::STATE_BYTES_MAX;
 use crate::mutations::Mutation;
 use crate::persistence::{KeyPage, LoadedRecord};
-use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
+use crate::records::{Agenda, DuePage, Record, WallTime};
 use crate::report::{ActorProblem, ProblemTable, metrics};
 
 use super::backend::ShardBackend;
@@ -27,13 +25,11 @@ use super::expiry::{RunningKey, RunningKeys};
 use super::indexes::IndexProgress;
 use super::key_locks::KeyLocks;
 use super::lifetime::{stamped, with_due_outbox};
-use super::migration::{MapStore, Marker, MoveRequest, Mover, StoreLayout, blank, is_blank};
+use super::migration::{Marker, MoveRequest, Mover, StoreLayout, blank, is_blank};
 use super::rows::SaveFacts;
 
 /// A record is a problem in the status above this size.
 const LARGE_BYTES: usize = STATE_BYTES_MAX * 80 / 100;
-/// The longest wait for the first marker of a move. The move may still begin later.
-const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A record, and the JSON that the spec of its key makes of the state.
 pub(crate) type ViewedRecord = (Record, Option<String>);
@@ -47,7 +43,7 @@ pub(crate) struct ShardRecords {
     pub(super) locks: KeyLocks,
     pub(super) running: RunningKeys,
     pub(super) indexes: IndexProgress,
-    moves: mpsc::Sender<MoveRequest>,
+    pub(super) moves: mpsc::Sender<MoveRequest>,
     /// The reason why the last step of the mover failed.
     failure: Mutex<Option<String>>,
 }
@@ -62,28 +58,6 @@ pub(super) enum StoreAccess {
     /// The mover tries again.
     Failed(SaveError),
     Closed,
-}
-
-/// The place of a shard's records, as its holder reports it to operators.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ShardStorage {
-    /// `None` while the shard works on its map.
-    pub(crate) store: Option<StoreKind>,
-    /// The store from which records are being copied.
-    pub(crate) source: Option<StoreKind>,
-    pub(crate) is_moving: bool,
-    /// The contents of the map, until all of them are imported.
-    pub(crate) map: Option<ShardTotals>,
-    /// The keys with a reminder that the program cannot read, as far as they are noted.
-    pub(crate) undeliverable: u64,
-    /// The reason why the move does not advance.
-    pub(crate) problem: Option<String>,
-}
-
-impl ShardStorage {
-    pub(crate) fn is_settled_in(&self, store: StoreKind) -> bool {
-        self.store == Some(store) && !self.is_moving
-    }
 }
 
 impl ShardRecords {
@@ -249,10 +223,11 @@ impl ShardRecords {
     /// Returns the shapes that a node needs to run this shard. It never waits.
     pub(crate) fn shapes(&self) -> Shapes {
         match self.access() {
-            StoreAccess::Open(it) => Shapes::from(it.shapes()).with_needed(
-                it.marker.map(|it| it.store),
-                it.marker.and_then(|it| it.source()),
-            ),
+            StoreAccess::Open(it) => {
+                let marker = it.marker.as_ref();
+                let (store, source) = (marker.map(|it| &it.store), marker.and_then(Marker::source));
+                Shapes::from(it.shapes()).with_needed(store, source)
+            }
             _ => Shapes::default(),
         }
     }
@@ -264,41 +239,6 @@ impl ShardRecords {
             StoreAccess::Refused(marker, why) => Some((marker, why)),
             _ => None,
         }
-    }
-
-    pub(crate) async fn storage(&self) -> Result<ShardStorage, SaveError> {
-        let (_gate, layout) = self.enter().await?;
-        let map = layout.map.as_ref().map(MapStore::totals);
-        let undeliverable = self.problems().count(ActorProblem::ReminderUnreadable);
-        Ok(ShardStorage {
-            store: layout.marker.map(|it| it.store),
-            source: layout.marker.and_then(|it| it.source()),
-            is_moving: layout.is_moving(),
-            map,
-            undeliverable: undeliverable as u64,
-            problem: self.failure(),
-        })
-    }
-
-    /// Begins a move, unless one is under way or the records are there. Returns the progress.
-    pub(crate) async fn move_to(&self, to: StoreKind) -> Result<ShardStorage, SaveError> {
-        let before = self.storage().await?;
-        if before.store.is_none() {
-            let why = "the regions still write format 1; give all nodes the new release first";
-            return Err(SaveError::Failed(
-                before.problem.unwrap_or_else(|| why.to_owned()),
-            ));
-        }
-        if before.is_moving || before.is_settled_in(to) {
-            return Ok(before);
-        }
-        let (done, begun) = oneshot::channel();
-        if self.moves.try_send((to, done)).is_ok()
-            && let Ok(Ok(result)) = tokio::time::timeout(BEGIN_TIMEOUT, begun).await
-        {
-            result?;
-        }
-        self.storage().await
     }
 
     /// Returns the reason why the stores do not open, or a move does not advance.

@@ -1,21 +1,23 @@
 //! The stores of a node, by the names that the configuration and the markers of shards use.
 
 use std::collections::BTreeMap;
-use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use futures_util::future::join_all;
 use quorate::{SaveError, Storing};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OnceCell, Semaphore};
 
-use crate::config::{Config, StoreKind};
+use crate::config::{Config, PostgresConfig, StoreName};
 use crate::format::FormatVersion;
-use crate::id::{Epoch, ResourceId, ResourceName, Scope};
+use crate::id::{Epoch, ResourceId, Scope};
+use crate::mutations::Mutation;
 use crate::records::{Record, ShardTotals, ShardUsage, WallTime};
 
 use super::interface::{RecordStore, ShardStore};
+use super::migration::{ShardPresence, first_database};
 use super::quorum::QuorumStore;
 use super::rows::shard_of_rows;
 
@@ -25,6 +27,12 @@ const BACKGROUND_PAGES_MAX: usize = 8;
 const FORMAT_WAIT: Duration = Duration::from_secs(1);
 /// The longest wait for the change to format 6, which takes a few rounds between the regions.
 const CALLS_WAIT: Duration = Duration::from_secs(3);
+/// The same before a named database is used, which may be while the cluster forms.
+const DATABASES_WAIT: Duration = Duration::from_secs(8);
+
+/// Makes the databases of a simulated node.
+pub(crate) type DatabaseMaker =
+    Box<dyn Fn(&StoreName, &PostgresConfig) -> Box<dyn ExternalStore> + Send + Sync>;
 
 /// Returns the JSON that shows the record of a key to SQL. It must not panic.
 pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync>;
@@ -32,13 +40,12 @@ pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync
 /// A random number that both a shard's marker and its database have. It tells the database from
 /// another or an emptied one, and the cluster from another with the same name.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct StoreIdentity(pub(super) i64);
+pub(crate) struct StoreIdentity(pub(crate) i64);
 
 /// The stores that this node can use.
 pub(crate) struct Stores {
-    names: BTreeMap<ResourceName, StoreKind>,
     pub(crate) regions: QuorumStore,
-    database: Option<Box<dyn ExternalStore>>,
+    databases: BTreeMap<StoreName, Box<dyn ExternalStore>>,
     pub(super) page_permits: Arc<Semaphore>,
     /// Set when the wait for the format is over: for regional names, then for global ones.
     format_waits: [OnceCell<()>; 2],
@@ -46,13 +53,18 @@ pub(crate) struct Stores {
 }
 
 /// A store outside of the regions. [`Stores`] documents the methods.
-pub(super) trait ExternalStore: Send + Sync {
+pub(crate) trait ExternalStore: Send + Sync {
     fn claim(
         &self,
         shard: &ResourceId,
         epoch: Epoch,
         known: Option<StoreIdentity>,
     ) -> Storing<StoreIdentity>;
+
+    fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence>;
+
+    /// Ends the claim of this identity for good, if the shard has no records.
+    fn release(&self, shard: &ResourceId, epoch: Epoch, identity: StoreIdentity) -> Storing<()>;
 
     fn get(&self, identity: StoreIdentity, view: Option<View>) -> Arc<dyn RecordStore>;
 
@@ -69,54 +81,73 @@ pub(super) trait ExternalStore: Send + Sync {
 }
 
 impl Stores {
-    /// Checks the files that `[postgres]` names. Connections are made on first use, so a node
-    /// starts and votes while its database is down.
-    pub(crate) fn new(config: &Config, regions: QuorumStore) -> Result<Self, String> {
-        let database: Option<Box<dyn ExternalStore>> = match &config.stores().postgres {
-            None => None,
-            #[cfg(feature = "postgres")]
-            Some(section) => Some(Box::new(super::postgres::Postgres::new(
-                &config.cluster.name,
-                section,
-            )?)),
-            #[cfg(not(feature = "postgres"))]
-            Some(_) => {
-                return Err(
-                    "build the program with the feature `postgres` of quorate-regions".into(),
-                );
+    /// Checks the files of the databases that this node's region may use (J1). Connections are made
+    /// on first use, so a node starts and votes while a database is down.
+    pub(crate) fn new(
+        config: &Config,
+        regions: QuorumStore,
+        simulated: Option<&DatabaseMaker>,
+    ) -> Result<Self, (StoreName, String)> {
+        let mut databases = BTreeMap::new();
+        for (name, section) in config.databases() {
+            if section.confinement.allows(config.node.region.as_str()) {
+                let database = match simulated {
+                    Some(make) => make(name, &section.connection),
+                    None => postgres(config, name).map_err(|why| (name.clone(), why))?,
+                };
+                databases.insert(name.clone(), database);
             }
-        };
-        let names = config.stores().names.clone();
+        }
         Ok(Self {
-            names,
             regions,
-            database,
+            databases,
             page_permits: Arc::new(Semaphore::new(BACKGROUND_PAGES_MAX)),
             format_waits: Default::default(),
             calls_waits: Default::default(),
         })
     }
 
-    /// Returns the store that this node's file demands for a name.
-    pub(crate) fn configured(&self, name: &str) -> Option<StoreKind> {
-        self.names.get(name).copied()
-    }
-
     /// Reserves a shard in a store, before its marker names that store. `known` is the marker's
     /// identity so far, and the result replaces it. Only a shard without a marker takes over
     /// records that another cluster has left.
-    pub(crate) fn claim(
+    pub(crate) async fn claim(
         &self,
-        kind: StoreKind,
+        name: &StoreName,
         shard: &ResourceId,
         epoch: Epoch,
         known: Option<StoreIdentity>,
-    ) -> Storing<StoreIdentity> {
-        match (kind, self.database()) {
-            (StoreKind::Regions, _) => Box::pin(ready(Ok(known.unwrap_or_default()))),
-            (StoreKind::Postgres, Ok(database)) => database.claim(shard, epoch, known),
-            (StoreKind::Postgres, Err(error)) => Box::pin(ready(Err(error))),
+    ) -> Result<StoreIdentity, SaveError> {
+        if *name == StoreName::Regions {
+            return Ok(known.unwrap_or_default());
         }
+        let database = self.database(name)?;
+        if name.is_named() {
+            self.allow_databases(shard).await?;
+        }
+        database.claim(shard, epoch, known).await
+    }
+
+    /// Finds the database of a shard without a marker (P4). Each `listed` one must answer.
+    pub(crate) async fn first_database(
+        &self,
+        (number, shard): (usize, &ResourceId),
+        listed: &[StoreName],
+    ) -> Result<StoreName, SaveError> {
+        self.allow_databases(shard).await?;
+        listed
+            .iter()
+            .try_for_each(|it| self.database(it).map(drop))?;
+        let answers = join_all(self.databases.values().map(|it| it.presence(shard))).await;
+        let mut found = Vec::new();
+        for (name, answer) in self.databases.keys().zip(answers) {
+            match answer {
+                Ok(presence) => found.push((name, presence)),
+                Err(_) if Mutation::SkipsSilentDatabase.is_planted() => {}
+                Err(error) if listed.contains(name) => return Err(error),
+                Err(_) => {}
+            }
+        }
+        first_database(number, listed, &found).map_err(SaveError::Failed)
     }
 
     /// Returns the reason why a new shard that is meant for the database has no store yet. Such a
@@ -124,7 +155,7 @@ impl Stores {
     pub(crate) async fn why_no_store(&self, shard: &ResourceId) -> SaveError {
         let why = if self.regions.ready(shard).now_or_never().is_none() {
             "a database needs format 2 in all regions; give all nodes the new release"
-        } else if let Some(database) = &self.database
+        } else if let Ok(database) = self.database(&StoreName::Postgres)
             && let Err(error) = database.check().await
         {
             return error;
@@ -137,27 +168,27 @@ impl Stores {
     /// Returns the store that a marker names. A database with another identity fails each request.
     pub(crate) fn get(
         &self,
-        kind: StoreKind,
+        name: &StoreName,
         identity: StoreIdentity,
         view: Option<View>,
     ) -> Result<Arc<dyn RecordStore>, SaveError> {
-        match kind {
-            StoreKind::Regions => Ok(Arc::new(self.regions.clone())),
-            StoreKind::Postgres => Ok(self.database()?.get(identity, view)),
+        match name {
+            StoreName::Regions => Ok(Arc::new(self.regions.clone())),
+            _ => Ok(self.database(name)?.get(identity, view)),
         }
     }
 
     /// Returns the figures of a shard in a store; `None` if the store does not answer.
     pub(crate) async fn usage(
         &self,
-        kind: StoreKind,
+        name: &StoreName,
         shard: &ResourceId,
         (due_by, late_by): (WallTime, WallTime),
     ) -> Option<ShardUsage> {
-        match kind {
-            StoreKind::Regions => self.regions.usage(shard, due_by, late_by).await,
-            StoreKind::Postgres => self
-                .database()
+        match name {
+            StoreName::Regions => self.regions.usage(shard, due_by, late_by).await,
+            _ => self
+                .database(name)
                 .ok()?
                 .usage(shard, due_by, late_by)
                 .await
@@ -168,15 +199,15 @@ impl Stores {
     /// Opens the rows of a shard or a singleton, for the holder of its lease.
     pub(crate) fn open_rows(
         &self,
-        kind: StoreKind,
+        name: &StoreName,
         identity: StoreIdentity,
         resource: &ResourceId,
         epoch: Epoch,
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
-        Ok(match kind {
-            StoreKind::Regions => self.regions.open(&shard_of_rows(resource), epoch),
-            StoreKind::Postgres => {
-                let store = self.database()?.for_rows().get(identity, None);
+        Ok(match name {
+            StoreName::Regions => self.regions.open(&shard_of_rows(resource), epoch),
+            _ => {
+                let store = self.database(name)?.for_rows().get(identity, None);
                 store.open(resource, epoch)
             }
         })
@@ -185,17 +216,17 @@ impl Stores {
     /// Returns the amounts of the rows of a shard or a singleton, in the nearest copy.
     pub(crate) async fn row_totals(
         &self,
-        kind: StoreKind,
+        name: &StoreName,
         resource: &ResourceId,
     ) -> Result<ShardTotals, SaveError> {
         let (shard, time) = (shard_of_rows(resource), WallTime(0));
-        let usage = match kind {
-            StoreKind::Regions => {
+        let usage = match name {
+            StoreName::Regions => {
                 let usage = self.regions.usage(&shard, time, time).await;
                 usage.ok_or(SaveError::InDoubt)?
             }
-            StoreKind::Postgres => {
-                let store = self.database()?.for_rows();
+            _ => {
+                let store = self.database(name)?.for_rows();
                 store.usage(resource, time, time).await?
             }
         };
@@ -217,32 +248,56 @@ impl Stores {
     /// Has the regions change to format 6, and waits for that. If they cannot, only the first
     /// callers wait in vain.
     pub(super) async fn allow_calls(&self, resource: &ResourceId) -> Result<(), SaveError> {
-        let is_written = self.regions.watch_format(resource, FormatVersion::CALLS);
-        let wait = async || {
-            let mut is_written = is_written.subscribe();
-            drop(tokio::time::timeout(CALLS_WAIT, is_written.wait_for(|it| *it)).await);
-        };
         let is_global = resource.scope == Scope::Global;
         self.calls_waits[usize::from(is_global)]
-            .get_or_init(wait)
+            .get_or_init(|| self.await_format_6(resource, CALLS_WAIT))
             .await;
+        self.check_format_6(resource, "a durable call")
+    }
+
+    async fn allow_databases(&self, shard: &ResourceId) -> Result<(), SaveError> {
+        self.await_format_6(shard, DATABASES_WAIT).await;
+        self.check_format_6(shard, "a named database")
+    }
+
+    async fn await_format_6(&self, resource: &ResourceId, limit: Duration) {
+        let is_written = self.regions.watch_format(resource, FormatVersion::CALLS);
+        drop(tokio::time::timeout(limit, is_written.subscribe().wait_for(|it| *it)).await);
+    }
+
+    fn check_format_6(&self, resource: &ResourceId, feature: &str) -> Result<(), SaveError> {
+        let is_written = self.regions.watch_format(resource, FormatVersion::CALLS);
         if !*is_written.borrow() {
-            let why = "a durable call needs format 6, to which the regions change once they all \
-                       answer, and all their nodes are upgraded; see `quorate nodes`";
-            return Err(SaveError::Failed(why.to_owned()));
+            return Err(SaveError::Failed(format!(
+                "{feature} needs format 6, to which the regions change once they all answer, and \
+                 all their nodes are upgraded; see `quorate nodes`"
+            )));
         }
         Ok(())
     }
 
-    /// Returns the reason why a shard of this node cannot use the database at present.
-    pub(crate) fn problem(&self) -> Option<String> {
-        self.database.as_ref()?.problem()
+    /// Returns each database that a shard of this node cannot use at present, with the reason.
+    pub(crate) fn problems(&self) -> impl Iterator<Item = (&StoreName, String)> {
+        let databases = self.databases.iter();
+        databases.filter_map(|(name, it)| Some((name, it.problem()?)))
     }
 
-    fn database(&self) -> Result<&dyn ExternalStore, SaveError> {
-        let advice = "this node cannot reach PostgreSQL; add the section [postgres] to its file";
-        self.database
-            .as_deref()
-            .ok_or_else(|| SaveError::Failed(advice.into()))
+    pub(crate) fn database(&self, name: &StoreName) -> Result<&dyn ExternalStore, SaveError> {
+        self.databases.get(name).map(Box::as_ref).ok_or_else(|| {
+            SaveError::Failed(format!(
+                "this node cannot reach PostgreSQL; add the section [{}] to its file",
+                name.section()
+            ))
+        })
     }
+}
+
+#[cfg(feature = "postgres")]
+fn postgres(config: &Config, name: &StoreName) -> Result<Box<dyn ExternalStore>, String> {
+    Ok(Box::new(super::postgres::Postgres::new(config, name)?))
+}
+
+#[cfg(not(feature = "postgres"))]
+fn postgres(_: &Config, _: &StoreName) -> Result<Box<dyn ExternalStore>, String> {
+    Err("build the program with the feature `postgres` of quorate-regions".into())
 }

@@ -41,7 +41,9 @@ impl HostedShard {
     ) -> Self {
         system.open_keys_by(Shard::open_ahead);
         let held = HeldActors::default();
-        let spec = actors.as_ref().map(|_| Shard::spec(held.clone()));
+        let spec = actors
+            .as_ref()
+            .map(|_| Shard::spec(Arc::clone(&name), number, held.clone()));
         Self {
             name,
             number,

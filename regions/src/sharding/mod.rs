@@ -7,6 +7,7 @@
 //! - `key_spec`: hides an actor's type from all of these, so that they are compiled only once.
 //! - `key_store`: takes the saves of one actor; `key_action` mends a key for an operator.
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
+//! - `store_rules`: compares the markers of a name with the file of this node.
 //! - `eviction`: keeps the keyed actors of a node within their bound.
 //! - `observed`: a small value that tasks can wait for.
 //! - `readers`: keeps shards on nodes that can read them.
@@ -34,7 +35,9 @@ mod observed;
 mod readers;
 mod shard;
 mod shown_record;
+mod store_rules;
 
+pub(crate) use self::store_rules::StoreRules;
 #[cfg(feature = "admin")]
 pub(crate) use caller::NameUsage;
 pub use caller::{

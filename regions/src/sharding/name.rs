@@ -10,20 +10,22 @@ use quorate::{SaveError, Storing};
 use tokio::sync::Semaphore;
 
 use crate::cluster_time::ClusterTime;
-use crate::config::StoreKind;
+use crate::config::{Confinement, StoreName};
 use crate::hosting::{LeaseProblems, LeaseStore, Shapes, Task};
 use crate::id::{Epoch, ResourceId, shard_of};
 use crate::persistence::{
-    IndexFunction, LeaseRows, Marker, MoveStage, ShardBackend, ShardRecords, ShardStore,
-    StoreIdentity, Stores, first_end,
+    IndexFunction, LeaseRows, Marker, MoveStage, ShardBackend, ShardPresence, ShardRecords,
+    ShardStore, StoreIdentity, Stores, first_end,
 };
 use crate::records::{Record, ShardUsage, WallTime};
+use crate::report::LATE_AFTER;
 use crate::rpc::OwnReplica;
 
 use super::courier_place::CourierSlots;
 use super::lease::ShardLease;
 use super::limits::BackgroundLimits;
 use super::shard::ShardFactory;
+use super::store_rules::StoreRules;
 
 /// The pause between two looks at the marker of the first shard.
 const FIRST_MARKER_PAUSE: Duration = Duration::from_millis(100);
@@ -40,46 +42,38 @@ pub(crate) struct NodeStores {
 pub(crate) struct HostedName {
     /// The name with its place, such as `carts@eu`.
     pub(crate) name: &'static str,
-    /// The name of its section in the file.
-    section: &'static str,
     pub(super) shards: Vec<ResourceId>,
     pub(crate) limits: Arc<BackgroundLimits>,
     pub(super) couriers: CourierSlots,
     /// Weak, so that a ref which outlives its node does not keep the data directory open.
     node: Weak<NodeStores>,
-    /// The store that the node's file names.
-    named: Option<StoreKind>,
-    /// The stores that the node's file describes.
-    reached: Vec<StoreKind>,
+    pub(super) rules: StoreRules,
+    /// Whether this node may hold the shards.
     can_host: bool,
     /// Whether this node holds shards without running their actors (B11).
     pub(super) is_paused: bool,
     /// The records of the last lease of each shard.
     held: Mutex<BTreeMap<usize, Weak<ShardRecords>>>,
     /// Whether the log has the present problem of each kind.
-    logged: [AtomicBool; 2],
+    logged: [AtomicBool; 3],
 }
 
 impl HostedName {
     pub(crate) fn new(
         name: &'static str,
-        section: &'static str,
+        rules: StoreRules,
         shards: Vec<ResourceId>,
         can_host: bool,
         is_paused: bool,
         node: &Arc<NodeStores>,
     ) -> Self {
-        let mut reached = vec![StoreKind::Regions, StoreKind::Postgres];
-        reached.retain(|it| node.stores.get(*it, StoreIdentity::default(), None).is_ok());
         Self {
             name,
-            section,
             shards,
             limits: Arc::clone(&node.limits),
             couriers: CourierSlots::default(),
             node: Arc::downgrade(node),
-            named: node.stores.configured(section),
-            reached,
+            rules,
             can_host,
             is_paused,
             held: Mutex::default(),
@@ -91,13 +85,11 @@ impl HostedName {
     pub(crate) fn without_stores(name: &'static str, shards: Vec<ResourceId>) -> Self {
         Self {
             name,
-            section: name,
             shards,
             limits: Arc::default(),
             couriers: CourierSlots::default(),
             node: Weak::new(),
-            named: None,
-            reached: Vec::new(),
+            rules: StoreRules::default(),
             can_host: false,
             is_paused: false,
             held: Mutex::default(),
@@ -118,7 +110,7 @@ impl HostedName {
 
     /// Adds the capabilities of this node to the shapes that its program reads.
     pub(super) fn readable(&self, program: Shapes) -> Shapes {
-        program.with_stores(self.reached.iter().copied(), self.named)
+        program.with_stores(self.rules.reached(), self.rules.named.as_ref())
     }
 
     /// Opens the records of a shard whose lease this node has won.
@@ -139,6 +131,7 @@ impl HostedName {
                 store.journal.clone(),
             ),
             name: Arc::clone(self),
+            number,
             shard: self.shards[number].clone(),
             clock: store.clock.clone(),
             problems: Arc::clone(&store.problems),
@@ -157,12 +150,12 @@ impl HostedName {
         let shard = &self.shards[shard_of(key)];
         let marker = self
             .marker(shard)
-            .filter(|it| it.stage == MoveStage::Settled)?;
+            .filter(|it| it.stage == MoveStage::Settled && self.rules.is_within(&it.confinement))?;
         let store = self
             .node
             .upgrade()?
             .stores
-            .get(marker.store, marker.identity, None)
+            .get(&marker.store, marker.identity, None)
             .ok()?;
         let loaded = store.load_nearby(shard, key).await;
         if let Some(end) = loaded.iter().flatten().find_map(first_end) {
@@ -175,18 +168,22 @@ impl HostedName {
         (self.marker(shard) == Some(marker)).then_some(loaded)
     }
 
-    /// Returns the figures of a shard in a store. A reminder is late after being due for `late`.
-    pub(super) async fn usage(
-        &self,
-        shard: usize,
-        store: StoreKind,
-        late: Duration,
-    ) -> Option<ShardUsage> {
+    /// Returns whether this node may itself read a shard in a store (J4).
+    pub(super) fn reaches(&self, shard: usize, store: &StoreName) -> bool {
+        let marker = self.marker(&self.shards[shard]);
+        self.rules.reached().any(|it| it == store)
+            && marker.is_none_or(|it| self.rules.is_within(&it.confinement))
+    }
+
+    /// Returns the figures of a shard in a store.
+    pub(super) async fn usage(&self, shard: usize, store: &StoreName) -> Option<ShardUsage> {
         let (node, shard) = (self.node.upgrade()?, &self.shards[shard]);
         let (stores, clock) = (Arc::clone(&node.stores), node.clock.of(shard));
         drop(node);
         let now = clock.earliest_guess();
-        let mut usage = stores.usage(store, shard, (now, now.before(late))).await?;
+        let mut usage = stores
+            .usage(store, shard, (now, now.before(LATE_AFTER)))
+            .await?;
         if self.marker(shard).is_some_and(|it| it.has_rows) {
             usage.totals.bytes += stores.row_totals(store, shard).await.ok()?.bytes;
         }
@@ -200,10 +197,13 @@ impl HostedName {
             let held = self.held.lock();
             held.values().filter_map(Weak::upgrade).collect()
         };
-        let mut hosted = self.shards.iter().filter(|_| self.can_host);
+        let hosted: Vec<_> = self.markers().take_while(|_| self.can_host).collect();
+        let refusal = hosted.iter().find_map(|it| self.rules.refusal(it));
+        let difference = hosted.iter().find_map(|it| self.rules.difference(it));
         let failure = held.iter().find_map(|it| it.failure());
         let problems = [
-            hosted.find_map(|shard| self.refusal(&self.marker(shard)?)),
+            difference.filter(|_| refusal.is_none()),
+            refusal,
             failure.map(|why| format!("the records of {name} cannot be opened or moved, and this node tries again: {why}")),
         ];
         for (problem, logged) in problems.iter().zip(&self.logged) {
@@ -213,14 +213,13 @@ impl HostedName {
                 tracing::warn!("{problem}");
             }
         }
-        // The database logs its own failures.
-        let is_in_database = |shard| {
-            self.marker(shard)
-                .is_some_and(|it| it.store != StoreKind::Regions)
-        };
-        let database = self.node.upgrade().and_then(|node| node.stores.problem());
-        let database = database.filter(|_| self.shards.iter().any(is_in_database));
-        problems.into_iter().flatten().chain(database).collect()
+        let mut problems: Vec<_> = problems.into_iter().flatten().collect();
+        // Each database logs its own failures.
+        for (database, problem) in self.stores().iter().flat_map(|it| it.problems()) {
+            let is_used = |marker: Marker| marker.stores().any(|it| it == database);
+            problems.extend(self.markers().any(is_used).then_some(problem));
+        }
+        problems
     }
 
     /// Returns the marker of a shard in this node's replica, which may lag behind.
@@ -230,19 +229,13 @@ impl HostedName {
         Marker::peek(state.shape, &state.bytes)
     }
 
-    fn refusal(&self, marker: &Marker) -> Option<String> {
-        let (name, section, store) = (self.name, self.section, marker.store);
-        if let Some(named) = self.named.filter(|named| *named != store) {
-            return Some(format!(
-                "the node does not run {name} with records in {store}, because its file has `store = \"{named}\"`; \
-                 remove that line from [singletons.{section}]; only `quorate move-records` changes the store"
-            ));
-        }
-        let mut needed = marker.source().into_iter().chain([store]);
-        let missing = needed.find(|it| !self.reached.contains(it))?;
-        Some(format!(
-            "the node does not run {name} with records in {missing}, because its file has no section [{missing}]; add the section"
-        ))
+    fn markers(&self) -> impl Iterator<Item = Marker> {
+        self.shards.iter().filter_map(|it| self.marker(it))
+    }
+
+    fn stores(&self) -> Result<Arc<Stores>, SaveError> {
+        let node = self.node.upgrade().ok_or(SaveError::InDoubt)?;
+        Ok(Arc::clone(&node.stores))
     }
 }
 
@@ -250,6 +243,7 @@ impl HostedName {
 struct NodeBackend {
     rows: LeaseRows,
     name: Arc<HostedName>,
+    number: usize,
     shard: ResourceId,
     clock: ClusterTime,
     problems: Arc<LeaseProblems>,
@@ -258,7 +252,25 @@ struct NodeBackend {
 }
 
 impl ShardBackend for NodeBackend {
-    fn first_store(&self) -> Task<StoreKind> {
+    fn first_database(&self) -> Storing<Option<StoreName>> {
+        let (name, number) = (Arc::clone(&self.name), self.number);
+        Box::pin(async move {
+            match &name.rules.listed[..] {
+                [] | [StoreName::Regions] if name.markers().any(|it| it.has_named_database()) => {
+                    let why = "other shards are in named databases, and this node's file does not \
+                               list them; add the key `databases`";
+                    Err(SaveError::Failed(why.to_owned()))
+                }
+                [] | [StoreName::Regions] => Ok(None),
+                listed => {
+                    let shard = (number, &name.shards[number]);
+                    name.stores()?.first_database(shard, listed).await.map(Some)
+                }
+            }
+        })
+    }
+
+    fn first_store(&self) -> Task<StoreName> {
         let regions = self.name.node.upgrade().map(|it| it.stores.regions.clone());
         let (name, shard, named) = (
             Arc::clone(&self.name),
@@ -275,7 +287,9 @@ impl ShardBackend for NodeBackend {
                 return named;
             }
             loop {
-                if let Some(first) = name.marker(&name.shards[0]) {
+                if let Some(first) = name.marker(&name.shards[0])
+                    && !first.has_named_database()
+                {
                     return first.store;
                 }
                 tokio::time::sleep(FIRST_MARKER_PAUSE).await;
@@ -294,25 +308,43 @@ impl ShardBackend for NodeBackend {
         })
     }
 
-    fn named_store(&self) -> StoreKind {
-        self.name.named.unwrap_or(StoreKind::Regions)
+    fn named_store(&self) -> StoreName {
+        self.name.rules.named.clone().unwrap_or(StoreName::Regions)
     }
 
     fn refusal(&self, marker: &Marker) -> Option<String> {
-        self.name.refusal(marker)
+        self.name.rules.refusal(marker)
     }
 
-    fn claim(&self, store: StoreKind, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
-        let Some(node) = self.name.node.upgrade() else {
-            return Box::pin(std::future::ready(Err(SaveError::InDoubt)));
-        };
-        node.stores
-            .claim(store, &self.shard, Epoch(self.lease.epoch()), known)
+    fn claim(&self, store: &StoreName, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
+        let (stores, epoch) = (self.name.stores(), Epoch(self.lease.epoch()));
+        let (store, shard) = (store.clone(), self.shard.clone());
+        Box::pin(async move { stores?.claim(&store, &shard, epoch, known).await })
+    }
+
+    fn confinement(&self, store: &StoreName) -> Confinement {
+        self.name.rules.confinement(store)
+    }
+
+    fn presence(&self, store: &StoreName) -> Option<Storing<ShardPresence>> {
+        let stores = self.name.stores().ok()?;
+        Some(stores.database(store).ok()?.presence(&self.shard))
+    }
+
+    fn release(&self, store: &StoreName, identity: StoreIdentity) -> Storing<()> {
+        let (stores, epoch) = (self.name.stores(), Epoch(self.lease.epoch()));
+        let (store, shard) = (store.clone(), self.shard.clone());
+        Box::pin(async move {
+            stores?
+                .database(&store)?
+                .release(&shard, epoch, identity)
+                .await
+        })
     }
 
     fn open(
         &self,
-        store: StoreKind,
+        store: &StoreName,
         identity: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
         let node = self.name.node.upgrade().ok_or(SaveError::InDoubt)?;
@@ -324,7 +356,7 @@ impl ShardBackend for NodeBackend {
 
     fn open_rows(
         &self,
-        store: StoreKind,
+        store: &StoreName,
         identity: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
         let node = self.name.node.upgrade().ok_or(SaveError::InDoubt)?;
@@ -332,12 +364,13 @@ impl ShardBackend for NodeBackend {
             .open_rows(store, identity, &self.shard, Epoch(self.lease.epoch()))
     }
 
-    fn inherits_rows(&self, store: StoreKind) -> Storing<bool> {
-        let stores = self.name.node.upgrade().map(|it| Arc::clone(&it.stores));
-        let shard = self.shard.clone();
+    fn inherits_rows(&self, store: &StoreName) -> Storing<bool> {
+        let (stores, store, shard) = (self.name.stores(), store.clone(), self.shard.clone());
         Box::pin(async move {
-            let stores = stores.ok_or(SaveError::InDoubt)?;
-            Ok(store != StoreKind::Regions && stores.row_totals(store, &shard).await?.records > 0)
+            Ok(
+                store != StoreName::Regions
+                    && stores?.row_totals(&store, &shard).await?.records > 0,
+            )
         })
     }
 

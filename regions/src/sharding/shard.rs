@@ -26,7 +26,7 @@ use tokio::task::JoinSet;
 use crate::access::{AuditedAction, Right};
 use crate::format::{self, FormatVersion};
 use crate::hosting::{ShownEntries, TablePosition, Task, UnsentRequest};
-use crate::persistence::{IndexRange, ShapedBytes, ShardRecords, stored};
+use crate::persistence::{IndexRange, MoveOrder, ShapedBytes, ShardRecords, stored};
 
 pub(crate) use self::answers::{KeyAddress, Opened, Refused};
 pub(super) use self::held::HeldActors;
@@ -34,6 +34,7 @@ pub(crate) use self::held::{HeldShard, ShardFactory};
 use super::admission::Caller;
 use super::children::ChildEntry;
 use super::key_action::KeyAction;
+use super::name::HostedName;
 use super::shown_record::ShownRecord;
 
 /// The longest key, in bytes. Every node that calls the actor remembers the key.
@@ -50,6 +51,8 @@ pub(super) type EncodedAnswer = Result<Vec<u8>, Refused>;
 /// The actor of a shard's singleton.
 #[actor(shutdown = infinity)]
 pub(crate) struct Shard {
+    name: Arc<HostedName>,
+    number: usize,
     held: Arc<dyn HeldShard>,
     /// Requests that are being carried out. Meanwhile the shard takes others.
     requests: JoinSet<()>,
@@ -58,10 +61,15 @@ pub(crate) struct Shard {
 #[actor(name = "quorate-regions::Shard")]
 impl Shard {
     #[init]
-    pub(super) fn new(held: HeldActors) -> Option<Self> {
+    pub(super) fn new(name: Arc<HostedName>, number: usize, held: HeldActors) -> Option<Self> {
         let held = held.lock().clone()?;
         let requests = JoinSet::new();
-        Some(Self { held, requests })
+        Some(Self {
+            name,
+            number,
+            held,
+            requests,
+        })
     }
 
     /// Stops the actors that are left, which are none in a planned move. All requests get their
@@ -200,8 +208,10 @@ impl Shard {
     /// See [`ShardRecords::move_to`].
     pub(crate) fn move_records(&mut self, to: String, reply: ReplyPort<EncodedAnswer>) {
         self.answer_encoded(reply, |records| async move {
-            let unknown = |_| SaveError::Failed(format!("the holder knows no store {to:?}"));
-            records.move_to(to.parse().map_err(unknown)?).await
+            let order: MoveOrder = to.parse().map_err(SaveError::Failed)?;
+            records
+                .move_to(&order.stores[0], order.leaves_confinement)
+                .await
         });
     }
 
@@ -277,6 +287,13 @@ impl Shard {
     ) {
         let answer = unsent::answer(Arc::clone(&self.held), cx.system().clone(), key, request);
         self.answer(Box::pin(async { encoded(&answer.await?) }), reply);
+    }
+
+    /// Returns the figures of the shard in a store, for a node that does not reach that store.
+    pub(crate) fn usage(&mut self, store: String, reply: ReplyPort<EncodedAnswer>) {
+        let (name, number) = (Arc::clone(&self.name), self.number);
+        let usage = async move { name.usage(number, &store.parse().ok()?).await };
+        self.answer(Box::pin(async { encoded(&usage.await) }), reply);
     }
 }
 

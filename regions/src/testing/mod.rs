@@ -51,6 +51,7 @@
 //! and from a seed. [`TestCluster::disturb`] then gives it random [`Faults`].
 
 mod cluster;
+mod database;
 mod delay;
 mod disturbance;
 mod error;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::try_join_all;
 
-use crate::config::StoreKind;
+use crate::config::StoreName;
 use crate::id::ShardName;
 
 use super::cluster::TestCluster;
@@ -38,7 +38,7 @@ async fn count_rows(node: &TestNode, wanted: &str) -> Option<u64> {
     let stores = &cluster.node.stores;
     let totals = resources
         .iter()
-        .map(|it| stores.row_totals(StoreKind::Regions, it));
+        .map(|it| stores.row_totals(&StoreName::Regions, it));
     Some(
         try_join_all(totals)
             .await

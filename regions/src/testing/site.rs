@@ -10,6 +10,7 @@ use tokio::sync::watch;
 
 use crate::config::{Config, ConfigBuilder};
 
+use super::database::SimulatedDatabases;
 use super::error::TestClusterError;
 use super::network::Network;
 use super::node::{Program, TestNode};
@@ -20,6 +21,7 @@ pub(super) type TestRegions = BTreeMap<String, Vec<Arc<TestNode>>>;
 pub(super) struct Site {
     pub(super) network: Arc<Network>,
     pub(super) skipped: watch::Sender<Duration>,
+    pub(super) databases: SimulatedDatabases,
     common: ConfigBuilder,
     program: Program,
     /// The name of the only node whose clock jumps. The others remember its time for a while, so a
@@ -40,6 +42,7 @@ impl Site {
         Ok(Self {
             network: Arc::new(Network::start()?),
             skipped: watch::Sender::default(),
+            databases: SimulatedDatabases::default(),
             common,
             program,
             jumping: OnceLock::new(),
@@ -88,7 +91,14 @@ impl Site {
             std::fs::write(&file, config.to_string())?;
             let name = format!("{region}/{node}");
             let (network, program) = (Arc::clone(&self.network), Arc::clone(&self.program));
-            let node = TestNode::new(name, file, network, program, self.skipped.clone())?;
+            let node = TestNode::new(
+                name,
+                file,
+                network,
+                program,
+                self.skipped.clone(),
+                self.databases.clone(),
+            )?;
             regions
                 .entry(region.to_owned())
                 .or_default()

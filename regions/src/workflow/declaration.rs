@@ -197,3 +197,9 @@ impl<T> fmt::Debug for Signal<T> {
         write!(f, "Signal({:?})", self.0)
     }
 }
+
+impl<I, O, E> AsRef<str> for Workflow<I, O, E> {
+    fn as_ref(&self) -> &str {
+        self.settings.name
+    }
+}

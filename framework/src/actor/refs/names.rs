@@ -65,6 +65,12 @@ impl<A> Clone for Name<A> {
 
 impl<A> Copy for Name<A> {}
 
+impl<A> AsRef<str> for Name<A> {
+    fn as_ref(&self) -> &str {
+        self.as_str()
+    }
+}
+
 impl<A> fmt::Debug for Name<A> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Name({:?})", self.name)

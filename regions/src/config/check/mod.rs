@@ -3,14 +3,17 @@
 //! Every section is read to its end, even after a problem. If a check needs a value that could not
 //! be read, the check is skipped.
 
+mod databases;
 mod node;
 mod regions;
 mod timings;
 
 use std::collections::BTreeMap;
 
+use self::databases::DatabaseCheck;
 use self::regions::Regions;
 use super::checked::Config;
+use super::databases::StoreName;
 use super::problem::Problems;
 use super::problem_kind::ProblemKind;
 use super::raw::Raw;
@@ -53,10 +56,18 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
     later.weight = node_keys.weight.get().unwrap_or_default();
     later.allows_restore = cluster_keys.allow_restore.get() != Some(false);
     let node = node::check(node_keys, &regions, has_tls, host_name);
-    let singletons = singletons(&root.section("singletons"), &regions, &mut later);
-    later.stores.postgres = postgres(&root, &later.stores.names);
+    let mut databases = DatabaseCheck::new(&root, &regions);
+    let singletons = singletons(
+        &root.section("singletons"),
+        &regions,
+        &mut databases,
+        &mut later,
+    );
     let archive = root.get("archive", "an [archive] section");
     later.archive = archive.and_then(|field| ArchiveKeys::of(&field.section()?).read());
+    databases.add_archives(&root, later.archive.as_ref());
+    later.databases = databases.settings;
+    later.stores.postgres = postgres(&root, &later);
     root.allow_only(ROOT);
     let mut config = Config {
         cluster: cluster?,
@@ -130,6 +141,7 @@ fn admin(section: &Section, later: &mut LaterSettings) -> Option<AdminConfig> {
 fn singletons(
     section: &Section,
     regions: &Regions,
+    databases: &mut DatabaseCheck,
     later: &mut LaterSettings,
 ) -> BTreeMap<ResourceName, SingletonConfig> {
     let named = section.named::<ResourceName>("[singletons.billing]");
@@ -152,6 +164,7 @@ fn singletons(
         later.places.extend(name.clone().zip(places));
         let is_unplaced = keys.unplaced.get() == Some(true);
         later.unplaced.extend(name.clone().filter(|_| is_unplaced));
+        name.as_ref().and_then(|it| databases.add_name(it, &keys));
         name.zip(keys.read())
     });
     valid.collect()
@@ -174,9 +187,12 @@ fn places(keys: &SingletonKeys, regions: &Regions) -> Option<PlaceRegions> {
         .read_by(|field| places_by(field, |list| regions.home(list)))
 }
 
-fn postgres(root: &Section, names: &BTreeMap<ResourceName, StoreKind>) -> Option<PostgresConfig> {
-    let is_needed = names.values().any(|kind| *kind == StoreKind::Postgres);
-    let section =
-        (is_needed || root.get("postgres", "").is_some()).then(|| root.section("postgres"));
-    section.and_then(|section| PostgresKeys::of(&section).read())
+/// Returns the section `[postgres]`, and reports its missing keys if a name needs it.
+fn postgres(root: &Section, later: &LaterSettings) -> Option<PostgresConfig> {
+    let is_needed = (later.stores.names.values()).any(|kind| *kind == StoreKind::Postgres);
+    if is_needed && root.get("postgres", "").is_none() {
+        return PostgresKeys::of(&root.section("postgres")).read();
+    }
+    let section = later.databases.sections.get(&StoreName::Postgres);
+    section.map(|it| it.connection.clone())
 }

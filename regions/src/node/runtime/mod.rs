@@ -293,7 +293,10 @@ impl NodeRuntime {
             replica,
             disk,
             access,
-            stores: Arc::new(Stores::new(config, records).map_err(JoinError::Postgres)?),
+            stores: Arc::new(
+                Stores::new(config, records, join.databases.as_ref())
+                    .map_err(JoinError::of_database)?,
+            ),
             names: Vec::new(),
             #[cfg(all(feature = "admin", feature = "workflows"))]
             workflows: Vec::new(),

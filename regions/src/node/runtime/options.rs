@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::config::Overrun;
+use crate::persistence::DatabaseMaker;
 
 pub(crate) struct JoinOptions {
     /// Replaces the setting of all singletons.
@@ -19,6 +20,7 @@ pub(crate) struct JoinOptions {
     pub(crate) listens: Box<dyn Fn(SocketAddr) + Send + Sync>,
     /// The time by which the clock of the regions is ahead of the wall clocks.
     pub(crate) skipped: watch::Sender<Duration>,
+    pub(crate) databases: Option<DatabaseMaker>,
 }
 
 impl Default for JoinOptions {
@@ -29,6 +31,7 @@ impl Default for JoinOptions {
             poll_interval: Duration::from_millis(500),
             listens: Box::new(drop),
             skipped: watch::Sender::default(),
+            databases: None,
         }
     }
 }

@@ -33,7 +33,9 @@ pub(in crate::persistence) struct StoreLayout {
 
 impl StoreLayout {
     pub(in crate::persistence) fn is_moving(&self) -> bool {
-        self.marker.is_some_and(|it| it.stage != MoveStage::Settled)
+        self.marker
+            .as_ref()
+            .is_some_and(|it| it.stage != MoveStage::Settled)
     }
 
     /// Returns the record of a key, without copying it from the source.

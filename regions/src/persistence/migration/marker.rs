@@ -9,13 +9,14 @@
 //! The bytes are the format version, the marker, and in `Importing` the frozen map. They are stored
 //! for ever. A frozen map is shorter than its old form, so a full map leaves room for the marker.
 //! The marker of a shard with rows has the same bytes under version 4, which older nodes refuse.
+//! One with a named database has version 6, and its last three fields before the map (P2).
 //! Outside of `Importing`, no release reads the map, and it may have the hold of a restore (B14).
 
 use quorate::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
 
-use crate::config::StoreKind;
-use crate::format::{self, FormatVersion};
+use crate::config::{Confinement, StoreName};
+use crate::format::{self, DecodeError, FormatVersion};
 use crate::hosting::{HoldForm, SplitState};
 use crate::persistence::StoreIdentity;
 use crate::records::MARKER_SHAPE;
@@ -23,28 +24,33 @@ use crate::records::MARKER_SHAPE;
 use super::format_1::SavedStates;
 
 /// The place of a shard's records.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Marker {
     /// The store that takes all saves.
-    pub(crate) store: StoreKind,
+    pub(crate) store: StoreName,
     pub(crate) identity: StoreIdentity,
     pub(crate) stage: MoveStage,
     /// Whether a holder must open the rows. It is set before the first row, and stays.
     #[serde(skip)]
     pub(crate) has_rows: bool,
+    /// The identity in the store that the records are leaving.
+    #[serde(skip)]
+    pub(crate) source_identity: StoreIdentity,
+    #[serde(skip)]
+    pub(crate) confinement: Confinement,
 }
 
 /// The progress of a move to the marker's store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum MoveStage {
     /// No move is under way.
     Settled,
     /// A key without a record is looked up in the frozen map.
     Importing,
     /// A key without a record is looked up in this store, which no longer changes.
-    Copying(StoreKind),
+    Copying(StoreName),
     /// All keys are copied. The blank records are being deleted, and all records of this store.
-    Cleaning(Option<StoreKind>),
+    Cleaning(Option<StoreName>),
 }
 
 impl Marker {
@@ -54,27 +60,72 @@ impl Marker {
     };
 
     /// Returns the marker of a shard that has had none.
-    pub(in crate::persistence) fn first(store: StoreKind) -> Self {
+    pub(in crate::persistence) fn first(store: StoreName, confinement: Confinement) -> Self {
         Self {
             store,
             identity: StoreIdentity::default(),
             stage: MoveStage::Settled,
             has_rows: false,
+            source_identity: StoreIdentity::default(),
+            confinement,
         }
     }
 
     /// Returns the store from which records are still read.
-    pub(crate) fn source(&self) -> Option<StoreKind> {
-        match self.stage {
+    pub(crate) fn source(&self) -> Option<&StoreName> {
+        match &self.stage {
             MoveStage::Copying(source) => Some(source),
             _ => None,
         }
     }
 
+    /// Returns the store, and the one that the records are leaving.
+    pub(crate) fn stores(&self) -> impl Iterator<Item = &StoreName> {
+        let left = match &self.stage {
+            MoveStage::Cleaning(left) => left.as_ref(),
+            _ => self.source(),
+        };
+        left.into_iter().chain([&self.store])
+    }
+
+    /// Returns whether the marker needs format 6.
+    pub(crate) fn has_named_database(&self) -> bool {
+        self.stores().any(StoreName::is_named)
+    }
+
+    /// Returns the marker that begins a move, before its store is claimed. Without a new
+    /// confinement, the operator lets the records leave their present one (J2).
+    pub(super) fn towards(
+        &self,
+        to: StoreName,
+        new: Option<Confinement>,
+    ) -> Result<Self, SaveError> {
+        if let Some(wider) = new.as_ref().filter(|it| !self.confinement.covers(it)) {
+            return Err(SaveError::Failed(format!(
+                "its records are confined to {}, and {to} is for {wider}; allow that with \
+                 --leave-confinement",
+                self.confinement
+            )));
+        }
+        Ok(Self {
+            stage: if to == self.store {
+                MoveStage::Settled
+            } else {
+                MoveStage::Copying(self.store.clone())
+            },
+            store: to,
+            source_identity: self.identity,
+            confinement: new.unwrap_or_default(),
+            ..*self
+        })
+    }
+
     /// Returns the marker for the time when the work of this stage is done.
     pub(super) fn next(self) -> Self {
         let stage = match self.stage {
-            MoveStage::Importing | MoveStage::Copying(_) => MoveStage::Cleaning(self.source()),
+            MoveStage::Importing | MoveStage::Copying(_) => {
+                MoveStage::Cleaning(self.source().cloned())
+            }
             MoveStage::Cleaning(_) | MoveStage::Settled => MoveStage::Settled,
         };
         Self { stage, ..self }
@@ -82,11 +133,7 @@ impl Marker {
 
     /// Reads the marker in a state without its map, so the cost is the same for all states.
     pub(crate) fn peek(shape: u64, bytes: &[u8]) -> Option<Self> {
-        let version = format::version(bytes)
-            .ok()
-            .filter(|_| shape == MARKER_SHAPE)?;
-        let ((_version, marker), _map) = postcard::take_from_bytes::<(u16, Self)>(bytes).ok()?;
-        Some(marker.in_version(version))
+        Some(Self::take(bytes).ok().filter(|_| shape == MARKER_SHAPE)?.0)
     }
 
     fn join_hold(state: Option<StoredState>, hold: Vec<u8>) -> Result<StoredState, SaveError> {
@@ -107,18 +154,28 @@ impl Marker {
         Some((Some(marker.encode(&SavedStates::default()).ok()?), hold))
     }
 
-    fn in_version(self, version: FormatVersion) -> Self {
-        let has_rows = version >= FormatVersion::PAGES;
-        Self { has_rows, ..self }
+    /// Returns the marker at the start of a state, and the bytes of the map.
+    fn take(bytes: &[u8]) -> Result<(Self, &[u8]), DecodeError> {
+        let (version, malformed) = (format::version(bytes)?, |_| DecodeError::Malformed);
+        let ((_version, mut it), mut rest): ((u16, Self), _) =
+            postcard::take_from_bytes(bytes).map_err(malformed)?;
+        (it.has_rows, it.source_identity) = (version >= FormatVersion::PAGES, it.identity);
+        if version >= FormatVersion::CALLS {
+            ((it.has_rows, it.source_identity, it.confinement), rest) =
+                postcard::take_from_bytes(rest).map_err(malformed)?;
+        }
+        Ok((it, rest))
     }
 
-    pub(super) fn encode(self, frozen: &SavedStates) -> Result<StoredState, SaveError> {
-        let version = if self.has_rows {
-            FormatVersion::PAGES
+    pub(super) fn encode(&self, frozen: &SavedStates) -> Result<StoredState, SaveError> {
+        let bytes = if self.has_named_database() {
+            let last = (self.has_rows, self.source_identity, &self.confinement);
+            format::encode(FormatVersion::CALLS, &(self, last, frozen))
+        } else if self.has_rows {
+            format::encode(FormatVersion::PAGES, &(self, frozen))
         } else {
-            FormatVersion::RECORDS
+            format::encode(FormatVersion::RECORDS, &(self, frozen))
         };
-        let bytes = format::encode(version, &(self, frozen));
         Ok(StoredState {
             shape: MARKER_SHAPE,
             bytes: bytes.map_err(|error| SaveError::Failed(error.to_string()))?,
@@ -129,16 +186,17 @@ impl Marker {
     pub(super) fn decode(
         state: Option<StoredState>,
     ) -> Result<(Option<Self>, SavedStates), SaveError> {
-        match state {
-            Some(state) if state.shape == MARKER_SHAPE => match format::decode(&state.bytes) {
-                Ok((version, (marker, frozen))) => {
-                    Ok((Some(Self::in_version(marker, version)), frozen))
-                }
-                Err(error) => Err(SaveError::Failed(format!(
-                    "this node cannot read the marker of the shard: {error}"
-                ))),
-            },
-            map => Ok((None, SavedStates::decode(map)?)),
-        }
+        let Some(marked) = state.as_ref().filter(|it| it.shape == MARKER_SHAPE) else {
+            return Ok((None, SavedStates::decode(state)?));
+        };
+        let with_map = |(marker, rest)| match postcard::take_from_bytes(rest) {
+            Ok((frozen, [])) => Ok((Some(marker), frozen)),
+            _ => Err(DecodeError::Malformed),
+        };
+        Self::take(&marked.bytes).and_then(with_map).map_err(|why| {
+            SaveError::Failed(format!(
+                "this node cannot read the marker of the shard: {why}"
+            ))
+        })
     }
 }

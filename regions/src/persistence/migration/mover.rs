@@ -11,10 +11,10 @@ use quorate::{SaveError, StateStore};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::backoff::Backoff;
-use crate::config::StoreKind;
+use crate::config::{Confinement, StoreName};
 use crate::persistence::rows::{RowCleaner, RowLayout};
 use crate::persistence::shard_records::{ShardRecords, StoreAccess};
-use crate::persistence::{ShardStore, StoreIdentity};
+use crate::persistence::{ShardPresence, ShardStore, StoreIdentity};
 use crate::records::Agenda;
 
 use super::format_1::{MapStore, SavedStates};
@@ -29,8 +29,13 @@ const READY_WAIT: Duration = Duration::from_millis(500);
 /// The keys in one page of the work.
 const PAGE_KEYS: u16 = 128;
 
-/// The target of a move, and the sender that learns whether the move has begun.
-pub(in crate::persistence) type MoveRequest = (StoreKind, oneshot::Sender<Result<(), SaveError>>);
+/// An operator's request to move one shard.
+pub(in crate::persistence) struct MoveRequest {
+    pub(super) to: StoreName,
+    /// The confinement afterwards; `None` if the operator lets the records leave theirs (J2).
+    pub(super) confinement: Option<Confinement>,
+    pub(super) begun: oneshot::Sender<Result<(), SaveError>>,
+}
 
 /// The only task that saves the marker of a shard. Dropping it closes the stores.
 pub(in crate::persistence) struct Mover {
@@ -39,8 +44,8 @@ pub(in crate::persistence) struct Mover {
     state: Arc<dyn StateStore>,
     requests: mpsc::Receiver<MoveRequest>,
     /// A store is opened once in an epoch, because it numbers the saves of that epoch.
-    opened: Vec<(StoreKind, Arc<dyn ShardStore>)>,
-    opened_rows: Vec<(StoreKind, Arc<dyn ShardStore>)>,
+    opened: Vec<(StoreName, Arc<dyn ShardStore>)>,
+    opened_rows: Vec<(StoreName, Arc<dyn ShardStore>)>,
     has_cleaner: bool,
 }
 
@@ -91,16 +96,10 @@ impl Mover {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
         let backend = Arc::clone(&self.records.backend);
         if marker.is_none() && map.is_empty() {
-            // A database may have records of a lost cluster, which the map would hide.
-            let may_use_map = backend.named_store() == StoreKind::Regions;
-            let wait = if may_use_map { READY_WAIT } else { PAUSE_MAX };
-            let Ok(store) = tokio::time::timeout(wait, backend.first_store()).await else {
-                if may_use_map {
-                    return self.access(marker, map);
-                }
-                return Err(backend.why_no_store().await);
+            let Some(store) = self.first_store().await? else {
+                return self.access(marker, map);
             };
-            let marker = Marker::first(store);
+            let marker = self.first_marker(store);
             if let Some(why) = backend.refusal(&marker) {
                 return Ok(StoreAccess::Refused(marker, why));
             }
@@ -115,11 +114,36 @@ impl Mover {
         self.access(marker, map)
     }
 
+    /// Returns the store of an empty shard; `None` if it must begin with the map.
+    async fn first_store(&self) -> Result<Option<StoreName>, SaveError> {
+        let backend = &self.records.backend;
+        if let Some(database) = backend.first_database().await? {
+            return Ok(Some(database));
+        }
+        // A database may have records of a lost cluster, which the map would hide.
+        let may_use_map = backend.named_store() == StoreName::Regions;
+        let wait = if may_use_map { READY_WAIT } else { PAUSE_MAX };
+        match tokio::time::timeout(wait, backend.first_store()).await {
+            Ok(store) => Ok(Some(store)),
+            // This fails if other shards have got named databases meanwhile.
+            Err(_) if may_use_map => backend.first_database().await,
+            Err(_) => Err(backend.why_no_store().await),
+        }
+    }
+
+    fn first_marker(&self, store: StoreName) -> Marker {
+        let confinement = self.records.backend.confinement(&store);
+        Marker::first(store, confinement)
+    }
+
     /// Does the work of the present stage, and saves the marker of the next one.
     async fn advance(&mut self, layout: &StoreLayout) -> Result<(), SaveError> {
-        let Some(marker) = layout.marker else {
-            let store = self.records.backend.first_store().await;
-            let marker = self.claim(Marker::first(store), None).await?;
+        let Some(marker) = layout.marker.clone() else {
+            let store = match self.records.backend.first_database().await? {
+                Some(database) => database,
+                None => self.records.backend.first_store().await,
+            };
+            let marker = self.claim(self.first_marker(store), None).await?;
             return self.switch(marker, layout.map.as_ref()).await;
         };
         let backend = Arc::clone(&self.records.backend);
@@ -128,14 +152,15 @@ impl Mover {
             () = backend.rows().wanted(), if !marker.has_rows => {
                 return self.add_rows(marker, layout.map.as_ref()).await;
             }
-            request = self.work(marker, layout) => request?,
+            request = self.work(&marker, layout) => request?,
         };
-        let Some((to, done)) = request else {
+        let Some(request) = request else {
             return self.switch(marker.next(), None).await;
         };
-        if to != marker.store && !done.is_closed() {
-            // The operator may have stopped waiting.
-            let _ = done.send(self.begin_move(marker, to).await);
+        // The operator may have stopped waiting.
+        if !request.begun.is_closed() {
+            let begun = self.begin_move(marker, request.to, request.confinement);
+            let _ = request.begun.send(begun.await);
         }
         Ok(())
     }
@@ -143,7 +168,7 @@ impl Mover {
     /// Does the work of a stage, or waits for the next move. It may be dropped at any time.
     async fn work(
         &mut self,
-        marker: Marker,
+        marker: &Marker,
         layout: &StoreLayout,
     ) -> Result<Option<MoveRequest>, SaveError> {
         if let Some(source) = &layout.source {
@@ -155,18 +180,14 @@ impl Mover {
             if let Some(rows) = &layout.rows {
                 rows.copy(records.backend.rows()).await?;
             }
-        } else if let MoveStage::Cleaning(source) = marker.stage {
+        } else if let MoveStage::Cleaning(source) = &marker.stage {
             self.delete_blanks(&layout.store).await?;
             if let Some(rows) = &layout.rows {
                 // The list deletes the blank rows.
                 rows.agenda(None, 1).await?;
             }
-            // A store that the file has dropped keeps its records, until a move back clears it.
-            if let Some(kind) = source
-                && let Ok(source) = self.store(kind, marker.identity)
-            {
-                self.clear(&source).await?;
-                self.clear_rows(kind, marker).await?;
+            if let Some(source) = source {
+                self.leave(source, marker).await?;
             }
         } else {
             return Ok(Some(self.requests.recv().await.ok_or(SaveError::InDoubt)?));
@@ -184,24 +205,72 @@ impl Mover {
         self.save_marker(marker, map).await
     }
 
-    async fn begin_move(&mut self, from: Marker, to: StoreKind) -> Result<(), SaveError> {
-        let marker = Marker {
-            store: to,
-            stage: MoveStage::Copying(from.store),
-            ..from
-        };
-        let marker = self.claim(marker, Some(from.identity)).await?;
-        if marker.identity == from.identity {
-            // A record from an earlier time would hide the source's, or revive its key.
-            let target = self.store(to, marker.identity)?;
-            self.clear(&target).await?;
-        } else {
-            // The target is new and empty. Opening it makes the claim final, so that waits.
-            self.opened.retain(|(kind, _)| *kind != to);
-            self.opened_rows.retain(|(kind, _)| *kind != to);
+    /// Empties the source of a move. A store that the file has dropped keeps its records.
+    async fn leave(&mut self, source: &StoreName, marker: &Marker) -> Result<(), SaveError> {
+        let (backend, identity) = (Arc::clone(&self.records.backend), marker.source_identity);
+        // The next marker forgets this identity, so a move back needs a new claim (P3).
+        let releases = marker.has_named_database() && *source != StoreName::Regions;
+        if let Some(presence) = backend.presence(source).filter(|_| releases)
+            && presence.await? == ShardPresence::Absent
+        {
+            self.close(source);
+            return Ok(());
         }
-        self.clear_rows(to, marker).await?;
+        let Ok(store) = self.store(source, identity) else {
+            tracing::warn!(%source, "this node does not reach the store that a shard has left; delete the shard's old records there");
+            return Ok(());
+        };
+        self.clear(&store).await?;
+        self.clear_rows(source, identity, marker).await?;
+        if releases {
+            self.close(source);
+            backend.release(source, identity).await?;
+        }
+        Ok(())
+    }
+
+    async fn begin_move(
+        &mut self,
+        from: Marker,
+        to: StoreName,
+        confinement: Option<Confinement>,
+    ) -> Result<(), SaveError> {
+        let marker = from.towards(to.clone(), confinement)?;
+        if to == from.store {
+            self.check(&marker)?;
+            return self.switch(marker, None).await;
+        }
+        let marker = self.claim(marker, Some(from.identity)).await?;
+        let are_databases = marker.stores().all(|it| *it != StoreName::Regions);
+        if marker.identity != from.identity {
+            // The target is new and empty. Opening it makes the claim final, so that waits.
+            self.close(&to);
+            if to.is_named() && !are_databases && from.identity != StoreIdentity::default() {
+                // A move from `[postgres]` has left this claim. If it stays, a move back says so.
+                self.close(&StoreName::Postgres);
+                let backend = &self.records.backend;
+                drop(backend.release(&StoreName::Postgres, from.identity).await);
+            }
+        } else if are_databases {
+            return Err(SaveError::Failed(format!(
+                "{} and {to} are the same database, or one is a copy of the other; a move needs an \
+                 empty database, so correct {}.url_file",
+                from.store,
+                to.section()
+            )));
+        } else {
+            // A record from an earlier time would hide the source's, or revive its key.
+            let target = self.store(&to, marker.identity)?;
+            self.clear(&target).await?;
+        }
+        self.clear_rows(&to, marker.identity, &marker).await?;
         self.switch(marker, None).await
+    }
+
+    /// Fails if this node may not run the shard with a new marker.
+    fn check(&self, marker: &Marker) -> Result<(), SaveError> {
+        let refusal = self.records.backend.refusal(marker);
+        refusal.map_or(Ok(()), |why| Err(SaveError::Failed(why)))
     }
 
     /// Prepares the store of a new marker, and returns the marker with the store's identity.
@@ -210,11 +279,9 @@ impl Mover {
         marker: Marker,
         known: Option<StoreIdentity>,
     ) -> Result<Marker, SaveError> {
-        if let Some(why) = self.records.backend.refusal(&marker) {
-            return Err(SaveError::Failed(why));
-        }
-        let identity = self.records.backend.claim(marker.store, known).await?;
-        let present = marker.source().unwrap_or(marker.store);
+        self.check(&marker)?;
+        let identity = self.records.backend.claim(&marker.store, known).await?;
+        let present = marker.source().unwrap_or(&marker.store);
         let has_rows = marker.has_rows || self.records.backend.inherits_rows(present).await?;
         Ok(Marker {
             identity,
@@ -283,26 +350,26 @@ impl Mover {
         }
         let map = (marker.stage == MoveStage::Importing).then(|| MapStore::frozen(map));
         let source = match marker.source() {
-            Some(source) => Some(self.store(source, marker.identity)?),
+            Some(source) => Some(self.store(source, marker.source_identity)?),
             None => map.clone().map(|map| Arc::new(map) as _),
         };
         Ok(StoreAccess::Open(Arc::new(StoreLayout {
-            marker: Some(marker),
-            store: self.store(marker.store, marker.identity)?,
+            store: self.store(&marker.store, marker.identity)?,
             source,
             map,
-            rows: self.open_rows(marker)?,
+            rows: self.open_rows(&marker)?,
+            marker: Some(marker),
         })))
     }
 
-    fn open_rows(&mut self, marker: Marker) -> Result<Option<Arc<RowLayout>>, SaveError> {
+    fn open_rows(&mut self, marker: &Marker) -> Result<Option<Arc<RowLayout>>, SaveError> {
         if !marker.has_rows {
             return Ok(None);
         }
-        let store = self.row_store(marker.store, marker.identity)?;
+        let store = self.row_store(&marker.store, marker.identity)?;
         let source = marker
             .source()
-            .map(|it| self.row_store(it, marker.identity));
+            .map(|it| self.row_store(it, marker.source_identity));
         if !std::mem::replace(&mut self.has_cleaner, true) {
             self.records.backend.rows().want();
             self.records
@@ -313,36 +380,50 @@ impl Mover {
 
     fn row_store(
         &mut self,
-        kind: StoreKind,
+        name: &StoreName,
         identity: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
-        if let Some((_, store)) = self.opened_rows.iter().find(|it| it.0 == kind) {
+        if let Some((_, store)) = self.opened_rows.iter().find(|it| it.0 == *name) {
             return Ok(Arc::clone(store));
         }
-        let store = self.records.backend.open_rows(kind, identity)?;
-        self.opened_rows.push((kind, Arc::clone(&store)));
+        let store = self.records.backend.open_rows(name, identity)?;
+        self.opened_rows.push((name.clone(), Arc::clone(&store)));
         Ok(store)
     }
 
-    async fn clear_rows(&mut self, kind: StoreKind, marker: Marker) -> Result<(), SaveError> {
+    async fn clear_rows(
+        &mut self,
+        name: &StoreName,
+        identity: StoreIdentity,
+        marker: &Marker,
+    ) -> Result<(), SaveError> {
         if !marker.has_rows {
             return Ok(());
         }
-        let store = self.row_store(kind, marker.identity)?;
+        let store = self.row_store(name, identity)?;
         RowLayout::clear(&*store, self.records.backend.rows()).await
     }
 
     fn store(
         &mut self,
-        kind: StoreKind,
+        name: &StoreName,
         identity: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
-        if let Some((_, store)) = self.opened.iter().find(|it| it.0 == kind) {
+        if let Some((_, store)) = self.opened.iter().find(|it| it.0 == *name) {
             return Ok(Arc::clone(store));
         }
-        let store = self.records.backend.open(kind, identity)?;
-        self.opened.push((kind, Arc::clone(&store)));
+        let store = self.records.backend.open(name, identity)?;
+        self.opened.push((name.clone(), Arc::clone(&store)));
         Ok(store)
+    }
+
+    /// Closes a database that no request uses.
+    fn close(&mut self, name: &StoreName) {
+        for opened in [&mut self.opened, &mut self.opened_rows] {
+            for (_, store) in opened.extract_if(.., |it| it.0 == *name) {
+                store.close();
+            }
+        }
     }
 
     /// Deletes all records of a store that no request uses.

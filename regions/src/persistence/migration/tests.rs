@@ -14,13 +14,13 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::cluster_time::ClusterTime;
-use crate::config::StoreKind;
 use crate::config::StoreKind::{Postgres, Regions};
+use crate::config::{Confinement, StoreKind, StoreName};
 use crate::hosting::{LeaseProblems, Task};
 use crate::mutations::Mutation;
 use crate::persistence::backend::ShardBackend;
 use crate::persistence::convert::record_of;
-use crate::persistence::shard_records::{ShardRecords, ShardStorage};
+use crate::persistence::shard_records::ShardRecords;
 use crate::persistence::{KeyPage, LeaseRows, LoadedRecord, ShardStore, StoreIdentity};
 use crate::records::{
     Agenda, DuePage, KeyRange, MARKER_SHAPE, Record, RecordPage, SavedShapes, WallTime,
@@ -28,7 +28,7 @@ use crate::records::{
 use crate::report::Subject;
 
 use super::format_1::SavedStates;
-use super::{Marker, MoveStage};
+use super::{Marker, MoveStage, ShardPresence, ShardStorage};
 
 const KEYS: [&str; 7] = ["", "a", "b", "c", "d", "e", "f"];
 /// A key of the old map that gets no request.
@@ -176,11 +176,27 @@ impl ShardStore for Holder {
 }
 
 impl ShardBackend for Holder {
-    fn first_store(&self) -> Task<StoreKind> {
+    fn first_database(&self) -> Storing<Option<StoreName>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
+
+    fn confinement(&self, _: &StoreName) -> Confinement {
+        Confinement::default()
+    }
+
+    fn presence(&self, _: &StoreName) -> Option<Storing<ShardPresence>> {
+        None
+    }
+
+    fn release(&self, _: &StoreName, _: StoreIdentity) -> Storing<()> {
+        unreachable!("only a move with a named database releases")
+    }
+
+    fn first_store(&self) -> Task<StoreName> {
         let ready = sleep_until(self.ready_at);
         Box::pin(async {
             ready.await;
-            Regions
+            StoreName::Regions
         })
     }
 
@@ -188,37 +204,37 @@ impl ShardBackend for Holder {
         unreachable!("only a shard that is meant for a database asks")
     }
 
-    fn named_store(&self) -> StoreKind {
-        Regions
+    fn named_store(&self) -> StoreName {
+        StoreName::Regions
     }
 
     fn refusal(&self, _: &Marker) -> Option<String> {
         None
     }
 
-    fn claim(&self, _: StoreKind, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
+    fn claim(&self, _: &StoreName, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
         self.step(|_| known.unwrap_or_default())
     }
 
-    fn open(&self, store: StoreKind, _: StoreIdentity) -> Result<Arc<dyn ShardStore>, SaveError> {
+    fn open(&self, store: &StoreName, _: StoreIdentity) -> Result<Arc<dyn ShardStore>, SaveError> {
         Ok(Arc::new(Self {
-            store: store as usize,
+            store: store.kind() as usize,
             ..self.clone()
         }))
     }
 
     fn open_rows(
         &self,
-        store: StoreKind,
+        store: &StoreName,
         _: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
         Ok(Arc::new(Self {
-            store: 2 + store as usize,
+            store: 2 + store.kind() as usize,
             ..self.clone()
         }))
     }
 
-    fn inherits_rows(&self, _: StoreKind) -> Storing<bool> {
+    fn inherits_rows(&self, _: &StoreName) -> Storing<bool> {
         Box::pin(std::future::ready(Ok(false)))
     }
 
@@ -316,7 +332,7 @@ impl Run {
                 (Postgres, Regions),
                 (Regions, Postgres),
             ] {
-                run.move_under_requests(to).await?;
+                run.move_under_requests(&to.into()).await?;
                 run.check_stores(to, from)?;
                 // Saves in doubt appear in the store that was cleaned.
                 let stale = [SLEEPER, "deleted"].map(|key| (key.to_owned(), record(0)));
@@ -337,7 +353,7 @@ impl Run {
         ShardRecords::open(Arc::new(holder.clone()), Arc::new(holder))
     }
 
-    async fn move_under_requests(&mut self, to: StoreKind) -> Result<(), String> {
+    async fn move_under_requests(&mut self, to: &StoreName) -> Result<(), String> {
         for _ in 0..1_000 {
             if !self.holder.is_lease_valid() {
                 self.records.close();
@@ -345,7 +361,7 @@ impl Run {
                 self.records = Self::open(&self.holder);
             }
             let records = Arc::clone(&self.records);
-            let (progress, answer) = tokio::join!(records.move_to(to), self.request());
+            let (progress, answer) = tokio::join!(records.move_to(to, false), self.request());
             match answer {
                 Err(SaveError::Failed(wrong)) => return Err(wrong),
                 Err(error) => assert!(self.holder.world.lock().fault.is_some(), "{error}"),

@@ -1,10 +1,11 @@
 //! The failures of a request to the database. No text has the URL, which may have a password.
 
 use std::error::Error as _;
-use std::fmt;
 
 use quorate::SaveError;
 use tokio_postgres::error::Severity;
+
+use crate::config::StoreName;
 
 /// The reason why a request has failed.
 #[derive(Debug, Clone)]
@@ -19,6 +20,8 @@ pub(super) enum DatabaseError {
     Mismatch,
     /// The server does not accept a value of the statement. Nothing has changed.
     Rejected(String),
+    /// The server lacks a feature that the statement uses. Nothing has changed.
+    Unsupported(String),
     /// The server's disk is full. Nothing has changed.
     Full,
     /// This holder must not use this database. Nothing has changed. The text says what to do.
@@ -27,7 +30,7 @@ pub(super) enum DatabaseError {
 
 impl DatabaseError {
     pub(super) fn timeout() -> Self {
-        Self::Interrupted("no answer within postgres.timeout".into())
+        Self::Interrupted("no answer within the `timeout`".into())
     }
 
     /// Joins the failures of all servers that were tried. No write of a request was sent to them.
@@ -39,13 +42,42 @@ impl DatabaseError {
                 | Self::Unavailable(why)
                 | Self::Aborted(why)
                 | Self::Rejected(why) => why,
-                Self::Mismatch | Self::Full | Self::Unusable(_) => return error,
+                Self::Mismatch | Self::Unsupported(_) | Self::Full | Self::Unusable(_) => {
+                    return error;
+                }
             };
             if !reasons.contains(&why) {
                 reasons.push(why);
             }
         }
         Self::Unavailable(reasons.join("; at another address: "))
+    }
+
+    /// Returns the sentence for an operator.
+    pub(super) fn describe(&self, database: &StoreName) -> String {
+        let section = database.section();
+        let sentence = match self {
+            Self::Interrupted(why) | Self::Unavailable(why) | Self::Aborted(why) => format!(
+                "PostgreSQL is unavailable: {why}; check the server and the section [{section}]"
+            ),
+            Self::Mismatch => {
+                format!("PostgreSQL does not have the expected records; check {section}.url_file")
+            }
+            Self::Rejected(why) => format!("PostgreSQL rejects the record: {why}"),
+            Self::Unsupported(why) => format!(
+                "the server does not support a statement: {why}; see `quorate check-database`"
+            ),
+            Self::Full => "the disk of PostgreSQL is full; make room on it".to_owned(),
+            Self::Unusable(why) => why.clone(),
+        };
+        about(database, sentence)
+    }
+
+    pub(super) fn for_caller(&self, database: &StoreName) -> SaveError {
+        match self {
+            Self::Full => SaveError::Full,
+            error => SaveError::Failed(error.describe(database)),
+        }
     }
 
     /// Returns whether the fault is with the server or the way to it, and may pass by itself.
@@ -75,6 +107,11 @@ impl From<tokio_postgres::Error> for DatabaseError {
             (_, "22" | "23" | "54" | "P0") => Self::Rejected(text),
             // After a `FATAL` or a `PANIC`, the commit may be on disk.
             _ if reported.parsed_severity() != Some(Severity::Error) => Self::Interrupted(text),
+            // A standby refuses the level `SERIALIZABLE` with the code of a missing feature.
+            ("0A000", _) if reported.routine() == Some("GetSerializableTransactionSnapshot") => {
+                Self::Unavailable(text)
+            }
+            (_, "0A") => Self::Unsupported(text),
             ("53100", _) => Self::Full,
             // A serialization failure, a deadlock, a lock timeout, and a statement timeout.
             ("40001" | "40P01" | "55P03" | "57014", _) => Self::Aborted(text),
@@ -86,28 +123,10 @@ impl From<tokio_postgres::Error> for DatabaseError {
     }
 }
 
-impl From<DatabaseError> for SaveError {
-    fn from(error: DatabaseError) -> Self {
-        match error {
-            DatabaseError::Full => Self::Full,
-            error => Self::Failed(error.to_string()),
-        }
-    }
-}
-
-impl fmt::Display for DatabaseError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Interrupted(why) | Self::Unavailable(why) | Self::Aborted(why) => write!(
-                f,
-                "PostgreSQL is unavailable: {why}; check the server and the section [postgres]"
-            ),
-            Self::Mismatch => f.write_str(
-                "PostgreSQL does not have the expected records; check postgres.url_file",
-            ),
-            Self::Rejected(why) => write!(f, "PostgreSQL rejects the record: {why}"),
-            Self::Full => f.write_str("the disk of PostgreSQL is full; make room on it"),
-            Self::Unusable(why) => f.write_str(why),
-        }
+/// Names the database of a sentence, unless it is that of `[postgres]`.
+pub(super) fn about(database: &StoreName, sentence: String) -> String {
+    match database {
+        StoreName::Named(name) => format!("in the database {name}, {sentence}"),
+        _ => sentence,
     }
 }

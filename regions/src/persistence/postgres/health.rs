@@ -7,14 +7,17 @@ use std::time::Duration;
 use quorate::host::Mutex;
 use tokio::time::Instant;
 
-use super::error::DatabaseError;
+use super::error::{DatabaseError, about};
+use crate::config::StoreName;
 
 /// The shortest time between two warnings of one kind.
 const WARNING_INTERVAL: Duration = Duration::from_mins(1);
 
-/// The present failures of a node's shards.
-#[derive(Default)]
-pub(super) struct DatabaseHealth(Mutex<DatabaseFailures>);
+/// The present failures of a node's shards in one database.
+pub(super) struct DatabaseHealth {
+    database: StoreName,
+    failures: Mutex<DatabaseFailures>,
+}
 
 #[derive(Default)]
 struct DatabaseFailures {
@@ -26,26 +29,31 @@ struct DatabaseFailures {
 }
 
 impl DatabaseHealth {
+    pub(super) fn new(database: StoreName) -> Self {
+        let failures = Mutex::default();
+        Self { database, failures }
+    }
+
     /// Reports a failure. It is a problem until the result is dropped.
     pub(super) fn report(&self, error: &DatabaseError) -> Arc<DatabaseError> {
-        let (mut failures, error) = (self.0.lock(), Arc::new(error.clone()));
+        let (mut failures, error) = (self.failures.lock(), Arc::new(error.clone()));
         failures.present.retain(|it| it.strong_count() > 0);
         failures.present.push(Arc::downgrade(&error));
         if may_warn(&mut failures.warned_of_failure) {
-            tracing::warn!("{error}");
+            tracing::warn!("{}", error.describe(&self.database));
         }
         error
     }
 
     /// Reports that the database has lost commits of a name. It is a problem while the node runs.
     pub(super) fn report_loss(&self, name: &str) {
-        if self.0.lock().lost.insert(name.to_owned()) {
-            tracing::error!("{}", describe_loss(name));
+        if self.failures.lock().lost.insert(name.to_owned()) {
+            tracing::error!("{}", about(&self.database, describe_loss(name)));
         }
     }
 
     pub(super) fn report_view(&self, name: &str, key: &str, reason: &str) {
-        if may_warn(&mut self.0.lock().warned_of_view) {
+        if may_warn(&mut self.failures.lock().warned_of_view) {
             tracing::warn!(
                 name,
                 key,
@@ -56,12 +64,12 @@ impl DatabaseHealth {
     }
 
     pub(super) fn problem(&self) -> Option<String> {
-        let failures = self.0.lock();
+        let failures = self.failures.lock();
         if let Some(latest) = failures.present.iter().rev().find_map(Weak::upgrade) {
-            return Some(latest.to_string());
+            return Some(latest.describe(&self.database));
         }
         let lost: Vec<_> = failures.lost.iter().map(String::as_str).collect();
-        (!lost.is_empty()).then(|| describe_loss(&lost.join(", ")))
+        (!lost.is_empty()).then(|| about(&self.database, describe_loss(&lost.join(", "))))
     }
 }
 

@@ -19,6 +19,7 @@
 //! - `writer`: the task that opens a shard and writes its batches; `health` has its failures.
 //! - `saves`: one statement for the batches of many shards.
 //! - `shard`, `store`: the interfaces of `storage`.
+//! - `trial`: tries all of that for `quorate check-database`.
 
 mod certificate;
 mod connection;
@@ -34,8 +35,12 @@ mod shard;
 mod statements;
 mod store;
 mod tls;
+#[cfg(feature = "cli")]
+mod trial;
 mod url;
 mod verifier;
 mod writer;
 
 pub(super) use store::Postgres;
+#[cfg(feature = "cli")]
+pub(crate) use trial::DatabaseTrial;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::SaveError;
 use quorate::host::{Mutex, erased};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -15,7 +16,7 @@ use super::endpoint::{DatabaseEndpoint, ServerAddress};
 use super::error::DatabaseError;
 use super::saves::SharedSaves;
 use crate::backoff::Backoff;
-use crate::config::PostgresConfig;
+use crate::config::{PostgresConfig, StoreName};
 
 /// The pauses between the attempts of a request.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
@@ -27,6 +28,7 @@ const PING_AFTER: Duration = Duration::from_secs(1);
 
 /// Up to `postgres.connections` connections, made when they are needed.
 pub(super) struct ConnectionPool {
+    pub(super) name: StoreName,
     section: PostgresConfig,
     /// One permit for each statement that may run.
     statements: Semaphore,
@@ -69,8 +71,9 @@ pub(super) struct Retries {
 }
 
 impl ConnectionPool {
-    pub(super) fn new(section: PostgresConfig) -> Self {
+    pub(super) fn new(name: StoreName, section: PostgresConfig) -> Self {
         Self {
+            name,
             statements: Semaphore::new(section.connections.into()),
             sessions: Arc::new(Semaphore::new(section.connections.into())),
             server: Arc::default(),
@@ -88,6 +91,19 @@ impl ConnectionPool {
             deadline: Instant::now() + limit,
             backoff: BACKOFF,
             cause: failure.map_or_else(DatabaseError::timeout, |it| it.error.clone()),
+        }
+    }
+
+    /// Makes the attempts of a request until one of them has a final result.
+    pub(super) async fn request<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, SaveError>
+    where
+        F: Future<Output = Result<T, DatabaseError>>,
+    {
+        let mut retries = self.retries();
+        loop {
+            if let Some(result) = retries.attempt(attempt()).await {
+                return result.map_err(|it| it.for_caller(&self.name));
+            }
         }
     }
 
@@ -124,7 +140,9 @@ impl ConnectionPool {
     ///
     /// An older one must first answer a ping, early enough to leave the request time for a new
     /// connection. The statement itself cannot serve as that test, because a commit may be slow.
-    async fn live_connection(self: &Arc<Self>) -> Result<DatabaseConnection, DatabaseError> {
+    pub(super) async fn live_connection(
+        self: &Arc<Self>,
+    ) -> Result<DatabaseConnection, DatabaseError> {
         loop {
             let idle =
                 std::iter::from_fn(|| self.state.lock().idle.pop()).find(|it| !it.0.is_closed());
@@ -211,18 +229,6 @@ impl Retries {
         }
         sleep(self.backoff.next_pause()).await;
         None
-    }
-
-    /// Makes attempts until one of them has a final result.
-    pub(super) async fn run<T, F>(mut self, attempt: impl Fn() -> F) -> Result<T, DatabaseError>
-    where
-        F: Future<Output = Result<T, DatabaseError>>,
-    {
-        loop {
-            if let Some(result) = self.attempt(attempt()).await {
-                return result;
-            }
-        }
     }
 }
 

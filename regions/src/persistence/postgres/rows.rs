@@ -7,7 +7,7 @@ use tokio_postgres::Row;
 
 use crate::id::{ClusterName, Epoch, ResourceId, Scope, ShardName};
 use crate::lease::State;
-use crate::persistence::{KeyPage, StoreIdentity};
+use crate::persistence::{KeyPage, ShardPresence, StoreIdentity};
 use crate::records::{
     Agenda, DuePage, PAGE_KEYS_MAX, Record, SavedShapes, ShardTotals, ShardUsage, WallTime,
 };
@@ -27,7 +27,7 @@ pub(super) struct DatabaseRows {
     /// The column `name`, such as `shop/carts`.
     pub(super) name: String,
     /// The column `shard`, such as `shop/carts:17`.
-    shard: String,
+    pub(super) shard: String,
     /// For a shard of entries, the shard of their actors.
     parent: Option<String>,
     owner: i64,
@@ -43,6 +43,7 @@ struct ShardStanding {
     turn: i64,
     /// Whether the row is this owner's, and its records were not removed.
     is_intact: bool,
+    is_opened: bool,
 }
 
 /// The new content of a key's row.
@@ -107,22 +108,18 @@ impl DatabaseRows {
             if owner == Some(Some(known.0)) {
                 return Ok(known);
             }
-            let (name, (first, end)) = (&self.name, self.ids());
-            let own = self
-                .pool
-                .query(&on_primary(sql::ANY_RECORD), &[&first, &end])
-                .await?;
+            let (name, section) = (&self.name, self.pool.name.section());
             // A move that took only the empty shards would lock the records' heir out of them.
             let shards = format!("{name}:");
             let released = self
                 .pool
                 .query(&on_primary(sql::ANY_RELEASED), &[&shards])
                 .await?;
-            if !own.is_empty() || !released.is_empty() {
+            if self.has_records().await? || !released.is_empty() {
                 return Err(DatabaseError::Unusable(format!(
                     "PostgreSQL already has records of {name} from another cluster, and a move \
-                     would replace them; correct postgres.url_file, or delete them. To use them, \
-                     form this cluster anew with `store = \"postgres\"`"
+                     would replace them; correct {section}.url_file, or delete them. To use them, \
+                     form this cluster anew with this database in `store` or `databases`"
                 )));
             }
         }
@@ -134,6 +131,25 @@ impl DatabaseRows {
             return Err(self.foreign());
         }
         Ok(StoreIdentity(self.owner))
+    }
+
+    pub(super) async fn presence(&self) -> Queried<ShardPresence> {
+        Ok(if self.has_records().await? {
+            ShardPresence::HasRecords
+        } else if self.standing().await?.is_some_and(|it| it.is_opened) {
+            ShardPresence::Empty
+        } else {
+            ShardPresence::Absent
+        })
+    }
+
+    pub(super) async fn release(&self) -> Queried<()> {
+        self.query(sql::RELEASE, &[]).await.map(drop)
+    }
+
+    async fn has_records(&self) -> Queried<bool> {
+        let (query, (first, end)) = (on_primary(sql::ANY_RECORD), self.ids());
+        Ok(!self.pool.query(&query, &[&first, &end]).await?.is_empty())
     }
 
     /// Fences every write that was sent before. Reports to `health` if commits were lost.
@@ -172,14 +188,27 @@ impl DatabaseRows {
             }
             _ => DatabaseError::Unusable(format!(
                 "PostgreSQL lacks the records of {name}: it is another database, or was emptied; \
-                 correct postgres.url_file or restore the database. The page `postgres` says how \
-                 to go on without the records"
+                 correct {}.url_file or restore the database. The page `postgres` says how \
+                 to go on without the records",
+                self.pool.name.section()
             )),
         })
     }
 
     /// Writes distinct keys, of which all or none have a record.
     pub(super) async fn write(&self, changes: &[RowChange]) -> Queried<()> {
+        let Some(save) = self.as_save(changes) else {
+            let ids = column(changes, |it| self.id(&it.key));
+            let rows = self.query(sql::DELETE, &[&ids]).await?;
+            return self.confirm(rows.first().ok_or(DatabaseError::Mismatch)?);
+        };
+        let turn = SharedSaves::save(&self.pool, save).await?;
+        self.turn.store(turn, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Returns the save of these changes at the present turn; `None` if they delete.
+    pub(super) fn as_save(&self, changes: &[RowChange]) -> Option<ShardSave> {
         let saved = |change: &RowChange| {
             Some(SavedRow {
                 record: change.record.clone()?,
@@ -189,12 +218,8 @@ impl DatabaseRows {
                 bytes: change.size(),
             })
         };
-        let Some(rows) = changes.iter().map(saved).collect() else {
-            let ids = column(changes, |it| self.id(&it.key));
-            let rows = self.query(sql::DELETE, &[&ids]).await?;
-            return self.confirm(rows.first().ok_or(DatabaseError::Mismatch)?);
-        };
-        let save = ShardSave {
+        let rows = changes.iter().map(saved).collect::<Option<_>>()?;
+        Some(ShardSave {
             shard: self.shard.clone(),
             name: self.name.clone(),
             owner: self.owner,
@@ -202,10 +227,7 @@ impl DatabaseRows {
             ids: self.ids(),
             turn: self.turn(),
             rows,
-        };
-        let turn = SharedSaves::save(&self.pool, save).await?;
-        self.turn.store(turn, Ordering::Relaxed);
-        Ok(())
+        })
     }
 
     /// Returns the record of a key, and whether the last write that the read saw is confirmed.
@@ -298,6 +320,7 @@ impl DatabaseRows {
             epoch: row.try_get(1)?,
             turn: row.try_get(2)?,
             is_intact: row.try_get(3)?,
+            is_opened: row.try_get(4)?,
         }))
     }
 
@@ -315,7 +338,7 @@ impl DatabaseRows {
     }
 
     /// Runs a statement with the six common parameters, and then these values.
-    async fn query(&self, sql: &str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
+    pub(super) async fn query(&self, sql: &str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
         let ((first, end), turn) = (self.ids(), self.turn());
         let common: &SqlValues = &[&self.shard, &self.owner, &self.epoch, &first, &end, &turn];
         self.pool.query(sql, &[common, values].concat()).await
@@ -351,10 +374,10 @@ impl DatabaseRows {
     }
 
     fn foreign(&self) -> DatabaseError {
-        let name = &self.name;
+        let (name, section) = (&self.name, self.pool.name.section());
         DatabaseError::Unusable(format!(
             "the records of {name} in PostgreSQL belong to another cluster of this name; correct \
-             postgres.url_file. If that cluster is gone for good, give them to this one: UPDATE \
+             {section}.url_file. If that cluster is gone for good, give them to this one: UPDATE \
              quorate_shards SET owner = NULL WHERE split_part(shard, ':', 1) = '{name}'"
         ))
     }

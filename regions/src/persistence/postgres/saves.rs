@@ -123,8 +123,12 @@ async fn send(pool: Arc<ConnectionPool>, saves: Vec<Arc<ShardSave>>, mut answers
     for (save, answer) in saves.iter().zip(answers) {
         drop(answer.send(match &result {
             Ok(rows) => turn_in(rows, save),
-            // The cause may lie with another shard.
-            Err(DatabaseError::Rejected(_) | DatabaseError::Aborted(_)) => Ok(None),
+            // The cause may lie with another shard, or with a feature that only this statement uses.
+            Err(
+                DatabaseError::Rejected(_)
+                | DatabaseError::Unsupported(_)
+                | DatabaseError::Aborted(_),
+            ) => Ok(None),
             Err(error) => Err(error.clone()),
         }));
     }
@@ -139,7 +143,7 @@ fn turn_in(rows: &[Row], save: &ShardSave) -> Queried<Option<i64>> {
     Ok(None)
 }
 
-async fn query(
+pub(super) async fn query(
     pool: &Arc<ConnectionPool>,
     statement: &str,
     saves: &[Arc<ShardSave>],

@@ -7,6 +7,8 @@ use super::error::DatabaseError;
 
 /// The version that the last statement of `schema.sql` writes.
 const VERSION: i64 = 1;
+/// Nearly each statement reads a range of ids, and a server may hash its primary keys.
+const ORDERED_IDS: &str = "CREATE INDEX IF NOT EXISTS quorate_ids ON quorate_records (id ASC)";
 
 /// Makes sure that the database has the tables of this version, and that it accepts writes.
 pub(super) async fn ensure(connection: &DatabaseConnection) -> Result<(), DatabaseError> {
@@ -31,7 +33,15 @@ pub(super) async fn ensure(connection: &DatabaseConnection) -> Result<(), Databa
 
 /// Runs the statements one by one: not every server can change its schema in a transaction.
 async fn create(connection: &DatabaseConnection) -> Result<(), DatabaseError> {
-    for statement in include_str!("schema.sql").trim().split_terminator(';') {
+    let mut statements: Vec<_> = include_str!("schema.sql")
+        .trim()
+        .split_terminator(';')
+        .collect();
+    let is_yugabyte = "SELECT 1 WHERE version() LIKE '%-YB-%'";
+    if !connection.query(is_yugabyte, &[]).await?.is_empty() {
+        statements.insert(statements.len() - 1, ORDERED_IDS);
+    }
+    for statement in statements {
         // `IF NOT EXISTS` fails if another session creates the object at the same time. The object
         // exists after that failure.
         if connection.query(statement, &[]).await.is_err() {

@@ -28,15 +28,15 @@ CREATE TABLE IF NOT EXISTS quorate_records (
   expires_at      bigint
 );
 
-CREATE INDEX IF NOT EXISTS quorate_reminders ON quorate_records (shard, remind_at, id)
+CREATE INDEX IF NOT EXISTS quorate_reminders ON quorate_records (shard ASC, remind_at, id)
   WHERE remind_at IS NOT NULL;
-CREATE INDEX IF NOT EXISTS quorate_expiries ON quorate_records (shard, expires_at, id)
+CREATE INDEX IF NOT EXISTS quorate_expiries ON quorate_records (shard ASC, expires_at, id)
   WHERE expires_at IS NOT NULL AND remind_at IS NULL;
-CREATE INDEX IF NOT EXISTS quorate_children ON quorate_records (shard, id)
+CREATE INDEX IF NOT EXISTS quorate_children ON quorate_records (shard ASC, id)
   WHERE arguments_shape IS NOT NULL;
-CREATE INDEX IF NOT EXISTS quorate_state_shapes ON quorate_records (shard, state_shape)
+CREATE INDEX IF NOT EXISTS quorate_state_shapes ON quorate_records (shard ASC, state_shape)
   WHERE state_shape IS NOT NULL;
-CREATE INDEX IF NOT EXISTS quorate_arguments_shapes ON quorate_records (shard, arguments_shape)
+CREATE INDEX IF NOT EXISTS quorate_arguments_shapes ON quorate_records (shard ASC, arguments_shape)
   WHERE arguments_shape IS NOT NULL;
 
 INSERT INTO quorate_schema VALUES (1) ON CONFLICT DO NOTHING;

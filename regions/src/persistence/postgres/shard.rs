@@ -74,7 +74,7 @@ impl DatabaseShard {
                 tokio::select! {
                     () = jobs.closed() => return Err(SaveError::InDoubt),
                     result = attempt => if let Some(result) = result {
-                        return Ok(result?);
+                        return result.map_err(|it| it.for_caller(&rows.pool.name));
                     }
                 }
                 submit(&jobs, WriterTask::Reopen, retries.clone()).await?;

@@ -126,7 +126,7 @@ pub(super) const ON_PRIMARY: &str = " FOR KEY SHARE OF s";
 pub(super) const STANDING: &str = concat!(
     "SELECT owner, epoch, turn, coalesce(",
     is_own!(),
-    ", false) FROM quorate_shards s WHERE shard = $1"
+    ", false), is_opened FROM quorate_shards s WHERE shard = $1"
 );
 
 pub(super) const ANY_RECORD: &str =
@@ -143,6 +143,12 @@ pub(super) const CLAIM: &str = "
     ON CONFLICT (shard) DO UPDATE SET owner = excluded.owner, epoch = excluded.epoch
     WHERE NOT s.is_opened AND s.epoch <= excluded.epoch
     RETURNING 1";
+
+/// Lets any later claim replace that of a shard which has moved away. The owner changes, so that a
+/// late `OPEN` fails. It must not be `NULL`, because a node with a wrong URL would adopt the shard.
+pub(super) const RELEASE: &str = "
+    UPDATE quorate_shards SET owner = ~owner, is_opened = false
+    WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND records = 0";
 
 /// Takes a shard that an operator has released, with the records that it has.
 pub(super) const ADOPT: &str = "

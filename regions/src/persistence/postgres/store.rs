@@ -1,15 +1,15 @@
-//! The database of a node, for all its shards.
+//! One database of a node, for all its shards.
 
 use std::sync::Arc;
 
 use quorate::Storing;
 use tokio::runtime::Handle;
 
-use crate::config::PostgresConfig;
+use crate::config::{Config, StoreName};
 use crate::id::{ClusterName, Epoch, ResourceId, mix};
 use crate::os::random;
 use crate::persistence::stores::{ExternalStore, View};
-use crate::persistence::{RecordStore, ShardStore, StoreIdentity};
+use crate::persistence::{RecordStore, ShardPresence, ShardStore, StoreIdentity};
 use crate::records::{Record, ShardUsage, WallTime};
 
 use super::endpoint::DatabaseEndpoint;
@@ -18,12 +18,12 @@ use super::pool::ConnectionPool;
 use super::rows::DatabaseRows;
 use super::shard::DatabaseShard;
 
-/// The database of the section `[postgres]`.
+/// The database of `[postgres]` or of a section `[databases.NAME]`.
 #[derive(Clone)]
 pub(crate) struct Postgres {
     cluster: ClusterName,
     pool: Arc<ConnectionPool>,
-    health: Arc<DatabaseHealth>,
+    pub(super) health: Arc<DatabaseHealth>,
     runtime: Handle,
     /// The random part of the identities that this process makes.
     seed: u64,
@@ -40,19 +40,25 @@ struct ClaimedDatabase {
 
 impl Postgres {
     /// Checks the files of the section. The writers of shards will run on the present runtime.
-    pub(crate) fn new(cluster: &ClusterName, section: &PostgresConfig) -> Result<Self, String> {
+    pub(crate) fn new(config: &Config, name: &StoreName) -> Result<Self, String> {
+        let section = &config.databases()[name].connection;
         DatabaseEndpoint::read(section)?;
         Ok(Self {
-            cluster: cluster.clone(),
-            pool: Arc::new(ConnectionPool::new(section.clone())),
-            health: Arc::default(),
+            cluster: config.cluster.name.clone(),
+            pool: Arc::new(ConnectionPool::new(name.clone(), section.clone())),
+            health: Arc::new(DatabaseHealth::new(name.clone())),
             runtime: Handle::current(),
             seed: random::u64(),
             is_for_rows: false,
         })
     }
 
-    fn rows(&self, shard: &ResourceId, owner: StoreIdentity, epoch: Option<Epoch>) -> DatabaseRows {
+    pub(super) fn rows(
+        &self,
+        shard: &ResourceId,
+        owner: StoreIdentity,
+        epoch: Option<Epoch>,
+    ) -> DatabaseRows {
         let rows = DatabaseRows::new(Arc::clone(&self.pool), &self.cluster, shard, owner, epoch);
         if self.is_for_rows {
             rows.of_entries()
@@ -72,7 +78,17 @@ impl ExternalStore for Postgres {
         // Repeated claims must be equal: a late one would replace the owner that the marker has.
         let owner = mix(mix(self.seed ^ epoch.0) ^ known.unwrap_or_default().0.cast_unsigned());
         let rows = self.rows(shard, StoreIdentity(owner.cast_signed()), Some(epoch));
-        Box::pin(async move { Ok(rows.pool.retries().run(|| rows.claim(known)).await?) })
+        Box::pin(async move { rows.pool.request(|| rows.claim(known)).await })
+    }
+
+    fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence> {
+        let rows = self.rows(shard, StoreIdentity::default(), None);
+        Box::pin(async move { rows.pool.request(|| rows.presence()).await })
+    }
+
+    fn release(&self, shard: &ResourceId, epoch: Epoch, identity: StoreIdentity) -> Storing<()> {
+        let rows = self.rows(shard, identity, Some(epoch));
+        Box::pin(async move { rows.pool.request(|| rows.release()).await })
     }
 
     fn get(&self, identity: StoreIdentity, view: Option<View>) -> Arc<dyn RecordStore> {
@@ -90,13 +106,7 @@ impl ExternalStore for Postgres {
         late_by: WallTime,
     ) -> Storing<ShardUsage> {
         let rows = self.rows(shard, StoreIdentity::default(), None);
-        Box::pin(async move {
-            Ok(rows
-                .pool
-                .retries()
-                .run(|| rows.usage(due_by, late_by))
-                .await?)
-        })
+        Box::pin(async move { rows.pool.request(|| rows.usage(due_by, late_by)).await })
     }
 
     fn for_rows(&self) -> Box<dyn ExternalStore> {
@@ -109,7 +119,7 @@ impl ExternalStore for Postgres {
     fn check(&self) -> Storing<()> {
         let pool = Arc::clone(&self.pool);
         Box::pin(async move {
-            pool.retries().run(|| pool.query("SELECT 1", &[])).await?;
+            pool.request(|| pool.query("SELECT 1", &[])).await?;
             Ok(())
         })
     }
@@ -136,6 +146,6 @@ impl RecordStore for ClaimedDatabase {
             self.database.rows(shard, self.identity, None),
             key.to_owned(),
         );
-        Box::pin(async move { Ok(rows.pool.retries().run(|| rows.load(&key)).await?.0) })
+        Box::pin(async move { Ok(rows.pool.request(|| rows.load(&key)).await?.0) })
     }
 }

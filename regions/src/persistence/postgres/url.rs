@@ -133,7 +133,7 @@ fn authorities(
 ) -> Result<Option<PathBuf>, &'static str> {
     let is_optional = match mode {
         Some("disable") if ca.is_some() => {
-            return Err("has sslmode=disable; remove that or postgres.ca");
+            return Err("has sslmode=disable; remove that or the key `ca`");
         }
         Some("disable") => return Ok(None),
         None | Some("allow" | "prefer") => true,
@@ -154,13 +154,13 @@ fn authorities(
         (None, Some("system")) => {
             let file = SYSTEM_AUTHORITIES.iter().find(|it| Path::new(it).exists());
             let advice =
-                "needs authorities; set postgres.ca, or install the package ca-certificates";
+                "needs authorities; set the key `ca`, or install the package ca-certificates";
             Ok(Some(file.ok_or(advice)?.into()))
         }
         (None, Some(root)) => Ok(Some(root.into())),
         (None, None) if is_optional && is_local => Ok(None),
         (None, None) => Err(
-            "needs TLS; set postgres.ca, or write sslrootcert=system for a public authority or \
+            "needs TLS; set the key `ca`, or write sslrootcert=system for a public authority or \
              sslmode=disable in the URL",
         ),
     }

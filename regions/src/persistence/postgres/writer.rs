@@ -129,8 +129,9 @@ impl DatabaseWriter {
         }
         if !readers.is_empty() {
             let settled = self.write(&[], &mut retries, &mut false).await;
+            let settled = settled.map_err(|it| it.for_caller(&self.rows.pool.name));
             for reply in readers {
-                let _ = reply.send(settled.clone().map_err(SaveError::from));
+                let _ = reply.send(settled.clone());
             }
         }
     }
@@ -166,7 +167,7 @@ impl DatabaseWriter {
                     let error = if is_in_doubt {
                         SaveError::InDoubt
                     } else {
-                        error.into()
+                        error.for_caller(&self.rows.pool.name)
                     };
                     failed.extend(part.into_iter().map(|it| (it.key, error.clone())));
                     continue;

@@ -15,7 +15,7 @@ use quorate::host::{RowSpace, RowStore, SpaceId};
 use quorate::{SaveError, StoredState, Storing};
 use tokio::sync::{Semaphore, watch};
 
-use crate::config::StoreKind;
+use crate::config::StoreName;
 use crate::hosting::{BackupSnapshot, BackupSource, StateRows, Task};
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
@@ -137,7 +137,7 @@ impl SingletonRows {
         let open = || {
             let (stores, identity) = (self.rows.stores.upgrade()?, StoreIdentity::default());
             let store = stores.open_rows(
-                StoreKind::Regions,
+                &StoreName::Regions,
                 identity,
                 &self.rows.resource,
                 self.epoch,

@@ -69,6 +69,17 @@ impl PlacedName {
         region.is_some_and(|it| *it != config.node.region)
     }
 
+    /// Returns the place, which is the region of a regional name.
+    pub(crate) fn place_name(&self) -> Option<&PlaceName> {
+        let place = self.place.as_ref().map(|(place, _)| place);
+        place.or(self.scope.region())
+    }
+
+    pub(crate) fn is_confined(&self, config: &Config) -> bool {
+        let full_name = format!("{}/{}", self.scope, self.label);
+        config.confined().contains_key(&full_name)
+    }
+
     /// Returns the resource of a singleton with this name.
     pub(crate) fn singleton(&self) -> Result<ResourceId, InvalidName> {
         let resource = self.resource(self.name);

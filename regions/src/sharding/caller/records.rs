@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use quorate::{ActorRef, CallError, SaveError};
 use serde::de::DeserializeOwned;
 
-use crate::config::StoreKind;
+use crate::config::StoreName;
 use crate::format;
 use crate::hosting::{ShownEntries, TablePosition, UnsentAnswer, UnsentRequest};
 use crate::id::{ResourceId, shard_of};
-use crate::persistence::{IndexRange, IndexedPage, KeyPage, ShardStorage, ViewedRecord};
-use crate::records::Record;
+use crate::persistence::{IndexRange, IndexedPage, KeyPage, MoveOrder, ShardStorage, ViewedRecord};
+use crate::records::{Record, ShardUsage};
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::keyed::too_long;
 use crate::sharding::name::HostedName;
@@ -200,14 +200,34 @@ impl NamedRecords {
         join_all(self.holders.iter().cloned().map(ask)).await
     }
 
-    /// Begins the move of each shard that is not in this store, and returns the progress of all.
+    /// Returns the figures of a shard in a store, from the holder if this node does not reach it.
+    pub(super) async fn shard_usage(&self, shard: usize, store: &StoreName) -> Option<ShardUsage> {
+        if self.name.reaches(shard, store) {
+            return self.name.usage(shard, store).await;
+        }
+        decode(self.holders[shard].usage(store.to_string()).await).ok()?
+    }
+
+    /// Begins the move of each shard that needs one, and returns those that have not arrived.
     /// After an error, other shards may be moving.
-    pub(crate) async fn move_to(&self, to: StoreKind) -> Result<Vec<ShardStorage>, ReadError> {
-        let begin = |holder: ActorRef<Shard>| async move {
-            read(|timeout| holder.move_records(to.to_string()).timeout(timeout)).await
+    pub(crate) async fn move_to(&self, order: &MoveOrder) -> Result<Vec<ShardStorage>, ReadError> {
+        let store_of = |holder: ActorRef<Shard>| async move {
+            let storage = read(|timeout| holder.storage().timeout(timeout)).await;
+            storage.map(|it: ShardStorage| it.store)
         };
-        let begun = join_all(self.holders.iter().cloned().map(begin)).await;
-        begun.into_iter().collect()
+        let present = match order.stores[..] {
+            [_] => vec![None; self.holders.len()],
+            _ => try_join_all(self.holders.iter().cloned().map(store_of)).await?,
+        };
+        let begin = |(holder, to): (ActorRef<Shard>, StoreName)| async move {
+            let stores = vec![to.clone()];
+            let own = MoveOrder { stores, ..*order }.to_string();
+            let storage = read(|timeout| holder.move_records(own.clone()).timeout(timeout)).await?;
+            Ok(Some(storage).filter(|it: &ShardStorage| !it.is_settled_in(&to)))
+        };
+        let moves = self.holders.iter().cloned().zip(order.targets(&present));
+        let begun = join_all(moves.map(begin)).await;
+        begun.into_iter().filter_map(Result::transpose).collect()
     }
 }
 

@@ -1,15 +1,14 @@
 //! The amounts of a name, as an operator sees them: the sums over its shards.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use crate::config::StoreKind;
+use crate::config::{StoreKind, StoreName};
 use crate::persistence::ShardStorage;
 use crate::records::ShardUsage;
-use crate::report::LATE_AFTER;
 
 use super::records::NamedRecords;
 
@@ -18,6 +17,9 @@ use super::records::NamedRecords;
 pub(crate) struct NameUsage {
     /// The stores that take saves. During a move there are two.
     pub(crate) stores: BTreeSet<StoreKind>,
+    /// The number of shards that save in each store, if one of those is a named database.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) shards: BTreeMap<String, u64>,
     pub(crate) records: u64,
     pub(crate) bytes: u64,
     /// The keys with a reminder.
@@ -35,30 +37,46 @@ pub(crate) struct NameUsage {
 impl NamedRecords {
     /// Asks the holder and the nearest copy of each shard, each for `timeout` at most.
     pub(crate) async fn usage(&self, timeout: Duration) -> NameUsage {
-        let storages = self.storage(timeout).await.into_iter().enumerate();
-        let shards = storages.map(async |(shard, storage)| {
-            let storage: ShardStorage = storage?;
-            // The map or the source has all keys that were there when the move began.
-            let usage = match (storage.map.clone(), storage.source.or(storage.store)) {
-                (Some(totals), _) => ShardUsage {
-                    totals,
-                    ..ShardUsage::default()
-                },
-                (None, store) => {
-                    let asking = self.name.usage(shard, store?, LATE_AFTER);
-                    tokio::time::timeout(timeout, asking).await.ok()??
-                }
-            };
-            Some((storage, usage))
-        });
-        let mut sum = NameUsage::default();
+        let (storages, mut sum) = (self.storage(timeout).await, NameUsage::default());
+        let stores: Vec<_> = storages
+            .iter()
+            .flatten()
+            .filter_map(|it| it.store.clone())
+            .collect();
+        if stores.iter().any(StoreName::is_named) {
+            for store in stores {
+                *sum.shards.entry(store.to_string()).or_default() += 1;
+            }
+        }
+        let shards = storages
+            .into_iter()
+            .enumerate()
+            .map(async |(shard, storage)| {
+                let storage: ShardStorage = storage?;
+                // The map or the source has all keys that were there when the move began.
+                let usage = match (
+                    storage.map.clone(),
+                    storage.source.as_ref().or(storage.store.as_ref()),
+                ) {
+                    (Some(totals), _) => ShardUsage {
+                        totals,
+                        ..ShardUsage::default()
+                    },
+                    (None, store) => {
+                        let asking = self.shard_usage(shard, store?);
+                        tokio::time::timeout(timeout, asking).await.ok()??
+                    }
+                };
+                Some((storage, usage))
+            });
         for shard in join_all(shards).await {
             let Some((storage, ShardUsage { totals, due, late })) = shard else {
                 sum.silent_shards += 1;
                 continue;
             };
-            let stores = [storage.store.or(Some(StoreKind::Regions)), storage.source];
-            sum.stores.extend(stores.into_iter().flatten());
+            let stores = [storage.store.or(Some(StoreName::Regions)), storage.source];
+            sum.stores
+                .extend(stores.iter().flatten().map(StoreName::kind));
             sum.records += totals.records;
             sum.bytes += totals.bytes;
             sum.reminded += totals.reminded;

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 pub use self::machine::DiskCopy;
 use self::machine::NodeMachine;
 use super::WAIT_MAX;
+use super::database::SimulatedDatabases;
 use super::error::TestClusterError;
 use super::network::Network;
 use super::runtime::AppRuntime;
@@ -35,6 +36,7 @@ pub struct TestNode {
     file: PathBuf,
     network: Arc<Network>,
     skipped: watch::Sender<Duration>,
+    databases: SimulatedDatabases,
     state: Mutex<NodeState>,
     /// `None` outside of a simulation.
     machine: Option<NodeMachine>,
@@ -52,6 +54,7 @@ impl TestNode {
         network: Arc<Network>,
         program: Program,
         skipped: watch::Sender<Duration>,
+        databases: SimulatedDatabases,
     ) -> std::io::Result<Self> {
         let running = None;
         Ok(Self {
@@ -60,6 +63,7 @@ impl TestNode {
             file,
             network,
             skipped,
+            databases,
             state: Mutex::new(NodeState { program, running }),
         })
     }
@@ -196,7 +200,7 @@ impl TestNode {
             Some(machine) => machine.start(),
             None => AppRuntime::start(&self.name)?,
         };
-        let skipped = self.skipped.clone();
+        let (skipped, databases) = (self.skipped.clone(), self.databases.maker());
         let joined = runtime.run(async move {
             let joining = program(builder).join_with(JoinOptions {
                 overrun: Some(Overrun::Alarm),
@@ -204,6 +208,7 @@ impl TestNode {
                 poll_interval: POLL_INTERVAL,
                 listens: Box::new(listens),
                 skipped,
+                databases,
             });
             tokio::time::timeout(WAIT_MAX, joining).await
         });

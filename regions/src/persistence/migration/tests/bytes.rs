@@ -1,6 +1,7 @@
 //! The bytes of markers and answers, which all releases must read alike.
 
 use super::*;
+use crate::config::StoreName::{Postgres, Regions};
 
 #[test]
 fn markers_keep_their_bytes() {
@@ -31,10 +32,12 @@ fn markers_keep_their_bytes() {
                 identity,
                 stage,
                 has_rows: false,
+                source_identity: identity,
+                confinement: Confinement::default(),
             },
             SavedStates::default(),
         );
-        if stage == MoveStage::Importing {
+        if marker.stage == MoveStage::Importing {
             map.set(
                 "k",
                 Record {
@@ -46,7 +49,7 @@ fn markers_keep_their_bytes() {
         }
         let mut saved = marker.encode(&map).expect("it is encoded");
         assert_eq!(saved.bytes, bytes);
-        assert_eq!(Marker::peek(MARKER_SHAPE, bytes), Some(marker));
+        assert_eq!(Marker::peek(MARKER_SHAPE, bytes), Some(marker.clone()));
         let with_rows = Marker {
             has_rows: true,
             ..marker
@@ -57,6 +60,27 @@ fn markers_keep_their_bytes() {
         while saved.bytes.pop().is_some() {
             assert!(Marker::decode(Some(saved.clone())).is_err());
         }
+    }
+}
+
+#[test]
+fn a_marker_with_named_databases_keeps_its_bytes() {
+    let marker = Marker {
+        store: "b".parse().expect("a name"),
+        identity: StoreIdentity(2),
+        stage: MoveStage::Copying("a".parse().expect("a name")),
+        has_rows: true,
+        source_identity: StoreIdentity(4),
+        confinement: postcard::from_bytes(&[1, 1, b'e']).expect("a region"),
+    };
+    let bytes = [6, 2, 1, b'b', 4, 2, 2, 1, b'a', 1, 8, 1, 1, b'e', 0, 0];
+    let mut saved = marker
+        .encode(&SavedStates::default())
+        .expect("it is encoded");
+    assert_eq!(saved.bytes, bytes);
+    assert_eq!(Marker::peek(MARKER_SHAPE, &bytes), Some(marker));
+    while saved.bytes.pop().is_some() {
+        assert!(Marker::decode(Some(saved.clone())).is_err());
     }
 }
 

@@ -86,7 +86,10 @@ async fn a_state_that_expires_during_a_move_does_not_return_from_the_source() {
     let keys = ["a", "b", "c", "d", "e", "f"];
     let world = world_with(&keys).await;
     let (_, records) = take_over(&world, END);
-    let begun = records.move_to(Postgres).await.expect("no fault");
+    let begun = records
+        .move_to(&Postgres.into(), false)
+        .await
+        .expect("no fault");
     assert_eq!(begun.source, Some(Regions));
     assert_eq!(has(&records, "f").await, Ok(false));
     assert_eq!(list(&records).await, [""; 0]);

@@ -112,12 +112,13 @@ async fn play(seed: u64, fault: Option<Fault>) -> u64 {
         tail: BTreeMap::new(),
     };
     (0..ROWS).for_each(|key| owner.set(key, Some(0)));
-    drop(records.move_to(Postgres).await);
+    drop(records.move_to(&Postgres.into(), false).await);
     for (to, from) in [
         (Postgres, Regions),
         (Regions, Postgres),
         (Postgres, Regions),
     ] {
+        let target = &to.into();
         for round in 0.. {
             assert!(round < 1_000, "the move does not end");
             if !holder.is_lease_valid() {
@@ -125,8 +126,8 @@ async fn play(seed: u64, fault: Option<Fault>) -> u64 {
                 (holder, records) = take_over(&world, IMPORT_TIME);
             }
             let acting = tokio::time::timeout(LIFETIME, owner.act(&holder, &records));
-            let (progress, acted) = tokio::join!(records.move_to(to), acting);
-            if acted == Ok(Ok(())) && progress.is_ok_and(|it| it.is_settled_in(to)) {
+            let (progress, acted) = tokio::join!(records.move_to(target, false), acting);
+            if acted == Ok(Ok(())) && progress.is_ok_and(|it| it.is_settled_in(target)) {
                 break;
             }
             sleep(Duration::from_millis(1)).await;

@@ -63,7 +63,8 @@ decisions! {
         "client operator": open open_for_actor start_child stop_child stop_child_with_shape list index_page mark release,
         "backup operator": record keys,
         "operator": forget,
-        "": act viewed_record storage move_records shown_record drop_message shown_entries unsent,
+        "": act viewed_record storage move_records shown_record drop_message shown_entries unsent
+            usage,
     }
 }
 

@@ -1,0 +1,152 @@
+//! The named databases of a file, the names that list them, and the places that they confine.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use super::checked::Config;
+use super::schema::{ArchiveConfig, PostgresConfig};
+use super::words::StoreKind;
+use crate::id::{DatabaseName, NameError, PlaceName, RegionName, ResourceName};
+
+/// A store, as markers and commands name it. The first two have the bytes of their [`StoreKind`].
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum StoreName {
+    Regions,
+    /// The database of `[postgres]`.
+    Postgres,
+    /// The database of `[databases.NAME]`.
+    Named(DatabaseName),
+}
+
+/// The only regions in which some data may rest (J1). Without any, it may rest in all.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Confinement(pub(super) BTreeSet<RegionName>);
+
+/// `[postgres]` or `[databases.NAME]`.
+#[derive(Clone, PartialEq)]
+pub(crate) struct DatabaseSection {
+    pub(crate) connection: PostgresConfig,
+    pub(crate) confinement: Confinement,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ConfinedPlace {
+    pub(crate) place: PlaceName,
+    pub(crate) confinement: Confinement,
+}
+
+/// The confined places by their full names, such as `global/carts@eu` or `region:eu/carts`.
+pub(crate) type ConfinedNames = BTreeMap<String, ConfinedPlace>;
+
+#[derive(Clone, PartialEq)]
+pub(super) struct DatabaseSettings {
+    pub(super) sections: BTreeMap<StoreName, DatabaseSection>,
+    /// The key `databases`. A list without a place counts for all places.
+    pub(super) lists: BTreeMap<ResourceName, BTreeMap<Option<PlaceName>, Vec<StoreName>>>,
+    pub(super) confined: ConfinedNames,
+    /// `[archives.PLACE]`.
+    pub(super) archives: BTreeMap<PlaceName, ArchiveConfig>,
+}
+
+impl Config {
+    pub(crate) fn databases(&self) -> &BTreeMap<StoreName, DatabaseSection> {
+        &self.later().databases.sections
+    }
+
+    /// Returns whether the section of a name has `store` or `databases`.
+    pub(crate) fn names_store(&self, name: &str) -> bool {
+        self.stores().names.contains_key(name) || self.later().databases.lists.contains_key(name)
+    }
+
+    /// Returns the stores that `databases` lists for a name in a place.
+    pub(crate) fn listed_stores(&self, name: &str, place: Option<&PlaceName>) -> &[StoreName] {
+        let lists = self.later().databases.lists.get(name);
+        let list = lists.and_then(|it| it.get(&place.cloned()).or(it.get(&None)));
+        list.map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn confined(&self) -> &ConfinedNames {
+        &self.later().databases.confined
+    }
+
+    /// Returns the archives of the confined places.
+    pub(crate) fn place_archives(&self) -> &BTreeMap<PlaceName, ArchiveConfig> {
+        &self.later().databases.archives
+    }
+}
+
+impl StoreName {
+    pub(crate) fn is_named(&self) -> bool {
+        matches!(self, Self::Named(_))
+    }
+
+    pub(crate) fn kind(&self) -> StoreKind {
+        match self {
+            Self::Regions => StoreKind::Regions,
+            Self::Postgres | Self::Named(_) => StoreKind::Postgres,
+        }
+    }
+
+    /// Returns the path of a database's section in the file.
+    pub(crate) fn section(&self) -> String {
+        match self {
+            Self::Named(name) => format!("databases.{name}"),
+            _ => self.to_string(),
+        }
+    }
+}
+
+impl Confinement {
+    pub(crate) fn is_confined(&self) -> bool {
+        !self.0.is_empty()
+    }
+
+    pub(crate) fn allows(&self, region: &str) -> bool {
+        !self.is_confined() || self.0.contains(region)
+    }
+
+    /// Returns whether data under `other` rests only where this confinement allows it.
+    pub(crate) fn covers(&self, other: &Self) -> bool {
+        !self.is_confined() || (other.is_confined() && other.0.is_subset(&self.0))
+    }
+}
+
+impl From<StoreKind> for StoreName {
+    fn from(kind: StoreKind) -> Self {
+        match kind {
+            StoreKind::Regions => Self::Regions,
+            StoreKind::Postgres => Self::Postgres,
+        }
+    }
+}
+
+impl FromStr for StoreName {
+    type Err = NameError;
+
+    fn from_str(text: &str) -> Result<Self, NameError> {
+        let kind = text.parse::<StoreKind>().map(Self::from);
+        kind.or_else(|_| text.parse().map(Self::Named))
+    }
+}
+
+impl fmt::Display for StoreName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Named(name) => name.fmt(f),
+            _ => self.kind().fmt(f),
+        }
+    }
+}
+
+impl fmt::Display for Confinement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.is_confined() {
+            return f.write_str("all regions");
+        }
+        let regions: Vec<_> = self.0.iter().map(RegionName::as_str).collect();
+        f.write_str(&regions.join(" and "))
+    }
+}

@@ -1,0 +1,88 @@
+//! Tells an operator where the records of a shard are, and passes a move on to the mover.
+
+use std::time::Duration;
+
+use quorate::SaveError;
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+
+use crate::config::StoreName;
+use crate::persistence::ShardRecords;
+use crate::records::ShardTotals;
+use crate::report::ActorProblem;
+
+use super::format_1::MapStore;
+use super::marker::Marker;
+use super::mover::MoveRequest;
+
+/// The longest wait for the first marker of a move. The move may still begin later.
+const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The place of a shard's records, as its holder reports it to operators.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ShardStorage {
+    /// `None` while the shard works on its map.
+    pub(crate) store: Option<StoreName>,
+    /// The store from which records are being copied.
+    pub(crate) source: Option<StoreName>,
+    pub(crate) is_moving: bool,
+    /// The contents of the map, until all of them are imported.
+    pub(crate) map: Option<ShardTotals>,
+    /// The keys with a reminder that the program cannot read, as far as they are noted.
+    pub(crate) undeliverable: u64,
+    /// The reason why the move does not advance.
+    pub(crate) problem: Option<String>,
+}
+
+impl ShardStorage {
+    pub(crate) fn is_settled_in(&self, store: &StoreName) -> bool {
+        self.store.as_ref() == Some(store) && !self.is_moving
+    }
+}
+
+impl ShardRecords {
+    pub(crate) async fn storage(&self) -> Result<ShardStorage, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        let (marker, problems) = (layout.marker.as_ref(), self.lease_problems());
+        let undeliverable = problems.table().count(ActorProblem::ReminderUnreadable);
+        Ok(ShardStorage {
+            store: marker.map(|it| it.store.clone()),
+            source: marker.and_then(Marker::source).cloned(),
+            is_moving: layout.is_moving(),
+            map: layout.map.as_ref().map(MapStore::totals),
+            undeliverable: undeliverable as u64,
+            problem: self.failure(),
+        })
+    }
+
+    /// Begins a move, unless one is under way or the records are there. Returns the progress.
+    pub(crate) async fn move_to(
+        &self,
+        to: &StoreName,
+        leaves_confinement: bool,
+    ) -> Result<ShardStorage, SaveError> {
+        let layout = self.enter().await?.1;
+        let Some(marker) = &layout.marker else {
+            let why = "the regions still write format 1; give all nodes the new release first";
+            return Err(SaveError::Failed(
+                self.failure().unwrap_or_else(|| why.to_owned()),
+            ));
+        };
+        let confinement = (!leaves_confinement).then(|| self.backend.confinement(to));
+        let wanted = confinement.clone().unwrap_or_default();
+        if !layout.is_moving() && (marker.store != *to || marker.confinement != wanted) {
+            let (to, (begun, answer)) = (to.clone(), oneshot::channel());
+            let request = MoveRequest {
+                to,
+                confinement,
+                begun,
+            };
+            if self.moves.try_send(request).is_ok()
+                && let Ok(Ok(result)) = tokio::time::timeout(BEGIN_TIMEOUT, answer).await
+            {
+                result?;
+            }
+        }
+        self.storage().await
+    }
+}

@@ -1,0 +1,128 @@
+//! Compares the markers of a name with the file and the program of this node (P2, J2). Pure code.
+
+use std::collections::BTreeMap;
+
+use crate::config::{Config, Confinement, RegionName, StoreName};
+use crate::persistence::Marker;
+
+use super::PlacedName;
+
+/// The stores in which this node runs one name in one place.
+#[derive(Default)]
+pub(crate) struct StoreRules {
+    /// The name with its place, and the name of its section.
+    label: &'static str,
+    section: &'static str,
+    region: Option<RegionName>,
+    /// The key `store`.
+    pub(super) named: Option<StoreName>,
+    /// The key `databases`.
+    pub(super) listed: Vec<StoreName>,
+    /// The stores that the file describes.
+    described: BTreeMap<StoreName, Confinement>,
+    /// Whether the file confines the place, and whether the program demands that.
+    pub(crate) is_confined: bool,
+    is_demanded: bool,
+}
+
+impl StoreRules {
+    pub(crate) fn new(config: &Config, name: &PlacedName, is_demanded: bool) -> Self {
+        let databases = config.databases().iter();
+        let databases = databases.map(|(name, it)| (name.clone(), it.confinement.clone()));
+        let regions = (StoreName::Regions, Confinement::default());
+        Self {
+            label: name.label,
+            section: name.name,
+            region: Some(config.node.region.clone()),
+            named: config.stores().names.get(name.name).map(|it| (*it).into()),
+            listed: config.listed_stores(name.name, name.place_name()).to_vec(),
+            described: databases.chain([regions]).collect(),
+            is_confined: name.is_confined(config),
+            is_demanded,
+        }
+    }
+
+    /// Returns the stores to which this node may connect.
+    pub(super) fn reached(&self) -> impl Iterator<Item = &StoreName> {
+        let reached = self.described.iter().filter(|it| self.is_within(it.1));
+        reached.map(|(name, _)| name)
+    }
+
+    pub(super) fn confinement(&self, store: &StoreName) -> Confinement {
+        self.described.get(store).cloned().unwrap_or_default()
+    }
+
+    /// Returns whether this node is in one of the regions of a confinement.
+    pub(super) fn is_within(&self, confinement: &Confinement) -> bool {
+        let region = self.region.as_ref();
+        region.is_some_and(|it| confinement.allows(it.as_str()))
+    }
+
+    /// Returns the reason why this node may not run a shard with this marker.
+    pub(super) fn refusal(&self, marker: &Marker) -> Option<String> {
+        let (name, section, store) = (self.label, self.section, &marker.store);
+        let refuse = |store: &StoreName, why: String| {
+            Some(format!(
+                "the node does not run {name} with records in {store}, because {why}"
+            ))
+        };
+        if let Some(named) = self.named.as_ref().filter(|it| *it != store) {
+            let why = format!(
+                "its file has `store = \"{named}\"`; remove that line from [singletons.{section}]; \
+                 only `quorate move-records` changes the store"
+            );
+            return refuse(store, why);
+        }
+        for needed in marker.source().into_iter().chain([store]) {
+            let path = needed.section();
+            let why = match self.described.get(needed) {
+                None => format!("its file has no section [{path}]; add the section"),
+                Some(only) if !self.is_within(only) => format!("[{path}] is only for {only}"),
+                Some(_) => continue,
+            };
+            return refuse(needed, why);
+        }
+        let confinement = &marker.confinement;
+        let why = if !self.is_within(confinement) {
+            format!("they are confined to {confinement}; list only those regions for the place")
+        } else if confinement.is_confined() && !self.is_confined {
+            format!(
+                "they are confined to {confinement}, and its file does not confine the place; \
+                 [singletons.{section}] needs `databases` whose sections have `regions`"
+            )
+        } else if self.is_demanded && !self.confinement(store).is_confined() {
+            "its program confines them; `quorate move-records` needs a program without `confine` \
+             to move them into their place, or out of it"
+                .to_owned()
+        } else {
+            return None;
+        };
+        refuse(store, why)
+    }
+
+    /// Describes a difference between a marker and the file, in spite of which the shard runs.
+    pub(super) fn difference(&self, marker: &Marker) -> Option<String> {
+        let (name, section, store) = (self.label, self.section, &marker.store);
+        let (recorded, wanted) = (&marker.confinement, self.confinement(store));
+        let list: Vec<_> = self.listed.iter().map(ToString::to_string).collect();
+        let command = format!("`quorate move-records {name} --to {}`", list.join(","));
+        if self.is_confined && !recorded.is_confined() {
+            Some(format!(
+                "the file confines {name}, and its records in {store} are not confined; run {command}"
+            ))
+        } else if !self.listed.contains(store) && (store.is_named() || !list.is_empty()) {
+            Some(format!(
+                "{name} has records in {store}, which `databases` of [singletons.{section}] does not \
+                 list, so a cluster that is formed anew would not use them; change that key, or use \
+                 `quorate move-records`"
+            ))
+        } else if *recorded != wanted {
+            Some(format!(
+                "{name} is confined to {recorded}, and [{}] is for {wanted}; correct the file, or run {command}",
+                store.section()
+            ))
+        } else {
+            None
+        }
+    }
+}

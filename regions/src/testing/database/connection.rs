@@ -1,0 +1,176 @@
+//! The way of one node to a simulated database: its delays, its time limit, and its claims.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::host::world::{random_below, random_time};
+use quorate::{SaveError, Storing};
+use tokio::time::{Instant, sleep};
+
+use super::shard::SimulatedShard;
+use super::{ShardRow, SharedServer};
+use crate::config::StoreName;
+use crate::id::{Epoch, ResourceId};
+use crate::persistence::{
+    ExternalStore, RecordStore, ShardPresence, ShardStore, StoreIdentity, View,
+};
+use crate::records::{Record, ShardUsage, WallTime};
+
+/// The longest way of a request, and of its answer.
+const DELAY_MAX: Duration = Duration::from_millis(4);
+/// The pause between two attempts to reach a stopped server.
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+#[derive(Clone)]
+pub(super) struct SimulatedConnection {
+    name: StoreName,
+    server: SharedServer,
+    pub(super) timeout: Duration,
+    pub(super) identity: StoreIdentity,
+    pub(super) is_for_rows: bool,
+}
+
+impl SimulatedConnection {
+    pub(super) fn new(name: &StoreName, server: SharedServer, timeout: Duration) -> Self {
+        Self {
+            name: name.clone(),
+            server,
+            timeout,
+            identity: StoreIdentity::default(),
+            is_for_rows: false,
+        }
+    }
+
+    /// Runs a statement on the row of a shard, as soon as the server runs.
+    pub(super) async fn run<T>(
+        &self,
+        shard: &ResourceId,
+        deadline: Instant,
+        statement: impl FnOnce(&mut ShardRow) -> Result<T, &'static str>,
+    ) -> Result<T, SaveError> {
+        sleep(random_time(DELAY_MAX)).await;
+        while let Some(problem) = self.problem() {
+            if Instant::now() >= deadline {
+                return Err(SaveError::Failed(problem));
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        let result = statement(self.server.lock().shards.entry(shard.clone()).or_default());
+        sleep(random_time(DELAY_MAX)).await;
+        if self.problem().is_some() {
+            return Err(SaveError::InDoubt);
+        }
+        result.map_err(|why| SaveError::Failed(format!("the database {} {why}", self.name)))
+    }
+
+    fn request<T: Send + 'static>(
+        &self,
+        shard: &ResourceId,
+        statement: impl FnOnce(&mut ShardRow) -> Result<T, &'static str> + Send + 'static,
+    ) -> Storing<T> {
+        let (own, shard, deadline) = (self.clone(), shard.clone(), Instant::now() + self.timeout);
+        Box::pin(async move { own.run(&shard, deadline, statement).await })
+    }
+}
+
+impl ExternalStore for SimulatedConnection {
+    fn claim(
+        &self,
+        shard: &ResourceId,
+        epoch: Epoch,
+        known: Option<StoreIdentity>,
+    ) -> Storing<StoreIdentity> {
+        self.request(shard, move |row| match known {
+            Some(known) if row.owner == Some(known) => Ok(known),
+            Some(_) if !row.contents[0].is_empty() => Err("already has records of the shard"),
+            _ if row.owner.is_some() && (row.is_opened || row.epoch > epoch.0) => {
+                Err("belongs to another cluster")
+            }
+            _ => {
+                let owner = StoreIdentity(random_below(u64::MAX).cast_signed());
+                (row.owner, row.is_opened, row.epoch) = (Some(owner), false, epoch.0);
+                Ok(owner)
+            }
+        })
+    }
+
+    fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence> {
+        self.request(shard, |row| {
+            Ok(match (row.contents[0].is_empty(), row.is_opened) {
+                (false, _) => ShardPresence::HasRecords,
+                (true, true) => ShardPresence::Empty,
+                (true, false) => ShardPresence::Absent,
+            })
+        })
+    }
+
+    fn release(&self, shard: &ResourceId, epoch: Epoch, identity: StoreIdentity) -> Storing<()> {
+        self.request(shard, move |row| {
+            if row.owner == Some(identity) && row.epoch <= epoch.0 && row.contents[0].is_empty() {
+                (row.owner, row.is_opened) = (Some(StoreIdentity(!identity.0)), false);
+            }
+            Ok(())
+        })
+    }
+
+    fn get(&self, identity: StoreIdentity, _: Option<View>) -> Arc<dyn RecordStore> {
+        Arc::new(Self {
+            identity,
+            ..self.clone()
+        })
+    }
+
+    fn usage(
+        &self,
+        shard: &ResourceId,
+        due_by: WallTime,
+        late_by: WallTime,
+    ) -> Storing<ShardUsage> {
+        let part = usize::from(self.is_for_rows);
+        self.request(shard, move |row| {
+            let mut usage = ShardUsage::default();
+            for (key, record) in &row.contents[part] {
+                let is_due = |time| u64::from(record.remind_at.is_some_and(|it| it <= time));
+                usage.totals.records += 1;
+                usage.totals.bytes += (key.len() + record.size()) as u64;
+                usage.totals.reminded += is_due(WallTime(u64::MAX));
+                usage.due += is_due(due_by);
+                usage.late += is_due(late_by);
+            }
+            Ok(usage)
+        })
+    }
+
+    fn for_rows(&self) -> Box<dyn ExternalStore> {
+        Box::new(Self {
+            is_for_rows: true,
+            ..self.clone()
+        })
+    }
+
+    fn check(&self) -> Storing<()> {
+        let checked = self
+            .problem()
+            .map_or(Ok(()), |it| Err(SaveError::Failed(it)));
+        Box::pin(std::future::ready(checked))
+    }
+
+    fn problem(&self) -> Option<String> {
+        let is_stopped = self.server.lock().is_stopped;
+        is_stopped.then(|| format!("the database {} is unavailable", self.name))
+    }
+}
+
+impl RecordStore for SimulatedConnection {
+    fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
+        Arc::new(SimulatedShard::open(self.clone(), shard.clone(), epoch))
+    }
+
+    fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>> {
+        let (owner, key) = (Some(self.identity), key.to_owned());
+        self.request(shard, move |row| {
+            let record = (row.owner == owner).then(|| row.contents[0].get(&key).cloned());
+            record.ok_or("does not have the expected records")
+        })
+    }
+}
