@@ -194,6 +194,7 @@ impl WaitEdge {
 pub(crate) fn step_name(actor: &Header) -> Arc<str> {
     let log = actor.lease().and_then(|lease| lease.log.as_deref());
     match log.and_then(|log| Some((log.shared.name(), log.key.as_deref()?))) {
+        Some((name, _)) if super::confined::hides_keys_of(name) => name.into(),
         Some((name, key)) => format!("{name}[{key:?}]").into(),
         None => actor.shared_name(),
     }

@@ -10,6 +10,7 @@
 //! busy, open_work      its part in holds and in admission; the work that its stop waits for
 //! eviction, pins       the request to end before the idle time; the incarnation of a message
 //! address, ref_name    its number and its name for other nodes
+//! confined             the names whose keys stay out of logs
 //! ```
 //!
 //! Supervisors, supervised tasks and the root of a system have a header, too, without a cell of
@@ -20,6 +21,7 @@
 
 mod address;
 mod busy;
+pub(crate) mod confined;
 pub(crate) mod current;
 pub(crate) mod deadlock;
 pub(crate) mod eviction;

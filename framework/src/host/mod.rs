@@ -71,6 +71,7 @@ pub use crate::actor::refs::held_casts::CastLimits;
 pub use crate::actor::refs::redirect::EarlyRedirector;
 pub use crate::actor::start::watch::StartWatch;
 pub use crate::actor::turn::LAST_WRITE_FAILED;
+pub use crate::header::confined::{hide_keys_of, hides_keys_of};
 pub use crate::header::ref_name::RefName;
 pub use crate::lease::hold::Hold;
 pub use crate::lease::shared_log::SharedLog;

@@ -2,6 +2,7 @@
 //! right is decided here (Z2).
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -24,6 +25,8 @@ pub(crate) struct Principal {
     pub(super) address: SocketAddr,
     pub(super) lines: SessionLines,
     refusals: Arc<RefusalLines>,
+    /// The names whose keys this node's log must not have.
+    pub(super) foreign: Arc<BTreeSet<String>>,
 }
 
 impl Principal {
@@ -32,6 +35,7 @@ impl Principal {
         grant: Option<RoleGrant>,
         address: SocketAddr,
         refusals: Arc<RefusalLines>,
+        foreign: Arc<BTreeSet<String>>,
     ) -> Self {
         Self {
             credential,
@@ -39,6 +43,7 @@ impl Principal {
             address,
             lines: SessionLines::default(),
             refusals,
+            foreign,
         }
     }
 

@@ -1,6 +1,7 @@
 //! [`WatchedAccess`]: the access file and the HTTP tokens of a node, which are read again while it
 //! runs (Z5), and the revocations that it has heard of (Z8).
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -31,6 +32,7 @@ pub(crate) struct WatchedAccess {
     saved: Arc<SavedRevocations>,
     known: watch::Receiver<Arc<KnownRevocations>>,
     refusals: Arc<RefusalLines>,
+    foreign: Arc<BTreeSet<String>>,
     in_use: Arc<Mutex<CredentialsInUse>>,
     http_problem: Arc<Mutex<Option<String>>>,
     /// The time for which the certificate of the HTTP server was valid at its last reading.
@@ -68,7 +70,8 @@ impl WatchedAccess {
         let (paths, dir) = (AccessPaths::of(config), config.node.data_dir.clone());
         let own = format!("{}/{}", config.node.region, config.node.name);
         let saved = spawn_disk_work(move || SavedRevocations::open(dir, own)).await;
-        let without_files = Self::with(saved.map_err(|error| error.to_string())?);
+        let mut without_files = Self::with(saved.map_err(|error| error.to_string())?);
+        without_files.foreign = Arc::new(super::audit::foreign_names(config));
         if paths.file.is_none() && paths.own_token.is_none() {
             return Ok(without_files);
         }
@@ -91,6 +94,7 @@ impl WatchedAccess {
             known: saved.known.subscribe(),
             saved: Arc::new(saved),
             refusals: Arc::default(),
+            foreign: Arc::default(),
             in_use: Arc::default(),
             http_problem: Arc::default(),
             http_valid_for: Arc::default(),
@@ -245,7 +249,13 @@ impl WatchedAccess {
         address: SocketAddr,
     ) -> Arc<Principal> {
         let refusals = Arc::clone(&self.refusals);
-        Arc::new(Principal::new(credential, grant, address, refusals))
+        Arc::new(Principal::new(
+            credential,
+            grant,
+            address,
+            refusals,
+            Arc::clone(&self.foreign),
+        ))
     }
 }
 

@@ -1,6 +1,7 @@
 //! The answers as JSON. The names of the fields are part of the public API:
 //! `docs/reference/http.md` lists them, and a test compares them. The command `quorate` reads them.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -31,6 +32,9 @@ pub(crate) struct JsonStatus {
     pub(crate) settling: Vec<JsonSettling>,
     /// The age of the newest moment that the archive can restore.
     pub(crate) archive_age_ms: Option<u64>,
+    /// The same for the archive of each confined place.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) place_archive_ages_ms: BTreeMap<String, Option<u64>>,
 }
 
 /// A region that settles after a change of the set of regions.
@@ -212,6 +216,7 @@ impl From<&Status> for JsonStatus {
             singletons: singletons.collect(),
             settling: Vec::new(),
             archive_age_ms: None,
+            place_archive_ages_ms: BTreeMap::new(),
         }
     }
 }

@@ -168,6 +168,8 @@ impl AdminNode {
         answer.records = Some(self.parts()?.keeps_records);
         let journal = self.parts()?.backups.journal.as_ref();
         answer.archive_age_ms = journal.and_then(|it| it.age()).map(ms);
+        let ages = journal.iter().flat_map(|it| it.place_ages());
+        answer.place_archive_ages_ms = ages.map(|(place, age)| (place, age.map(ms))).collect();
         let may_import = status.config > ConfigVersion::FIRST || status.regions.len() > 1;
         let answering = status.regions.iter().filter(|it| it.answers && may_import);
         let asked: Vec<_> = answering.map(|it| &it.region).collect();

@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::backup::client::arguments::{RegionalNames, Selection};
+use crate::backup::client::confined::confined_place;
 use crate::backup::client::past_time::{MomentArguments, PastTime};
+use crate::config::Config;
+use crate::id::PlaceName;
 
 #[derive(Args)]
 pub(crate) struct RunArguments {
@@ -19,6 +22,30 @@ pub(crate) struct RunArguments {
     pub(super) scope: RegionalNames,
 }
 
+impl RunArguments {
+    /// Returns the confined place whose archive the command keeps; `None` for the common archive.
+    pub(crate) fn place<'a>(&self, config: &'a Config) -> Result<Option<&'a PlaceName>, String> {
+        let mut places = self.scope.archives(config);
+        if places.is_empty() {
+            places.extend(self.names.iter().map(|it| confined_place(config, it)));
+        }
+        let Some(place) = places.pop_last().flatten() else {
+            return Ok(None);
+        };
+        let (region, mut confined) = (config.node.region.as_str(), config.confined().values());
+        match confined.find(|it| it.place == *place && !it.confinement.allows(region)) {
+            Some(it) => Err(format!(
+                "the place {place} is confined to {}; run this command there, with the file of a node",
+                it.confinement
+            )),
+            None if places.is_empty() => Ok(Some(place)),
+            None => Err(format!(
+                "the place {place} has an archive of its own; run one command with --place {place}, and another for the rest"
+            )),
+        }
+    }
+}
+
 #[derive(Args)]
 #[command(mut_arg("at", |it| it.required(true)))]
 pub(crate) struct ExtractArguments {
@@ -28,12 +55,15 @@ pub(crate) struct ExtractArguments {
     pub(super) moment: MomentArguments,
     #[command(flatten)]
     pub(super) selection: Selection,
+    /// Let the data of confined places leave their regions
+    #[arg(long)]
+    pub(crate) leave_confinement: bool,
 }
 
 #[derive(Args)]
 pub(crate) struct StatesArguments {
     /// The name, such as carts or carts@eu
-    pub(super) name: String,
+    pub(crate) name: String,
     /// The key, or the id of a child; a singleton has none
     #[arg(
         allow_hyphen_values = true,
@@ -52,7 +82,7 @@ pub(crate) struct StatesArguments {
 #[derive(Args)]
 pub(crate) struct EraseArguments {
     /// The name, such as carts or carts@eu
-    pub(super) name: String,
+    pub(crate) name: String,
     /// The key, or the id of a child
     #[arg(allow_hyphen_values = true)]
     pub(super) key: String,

@@ -22,15 +22,18 @@ use super::error::{ATTEMPTS_MAX, ArchiveError};
 use super::moment::{ChosenMoment, WantedMoment};
 use super::objects::{ArchiveStore, ItemRange, MergedItems};
 use super::open_work::OpenWork;
+use super::sources::{MomentSource, common_moment, open_needed};
 use crate::backup::client::PROGRESS_EVERY;
 use crate::backup::client::arguments::Selection;
+use crate::backup::client::confined::confined_place;
 use crate::backup::client::past_time::MomentArguments;
 use crate::backup::format::lines::{Counts, Line, write_line};
 use crate::backup::format::reader::no_temporary;
 use crate::backup::format::writer::BackupWriter;
 use crate::backup::protocol::{BackupItem, SavedActor, SavedEntry};
+use crate::config::Config;
 use crate::id::Part;
-use crate::journal::{ArchiveItem, ItemId, ItemSlot, ItemValue};
+use crate::journal::{ArchiveItem, ItemId, ItemSlot, ItemValue, Tick};
 use crate::os::wall_clock;
 use crate::persistence::{is_blank, record_of, stored};
 use crate::records::{Record, WallTime};
@@ -41,14 +44,14 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// A time that is further ahead of this machine's clock was probably meant in another zone.
 const AHEAD_MAX: std::time::Duration = std::time::Duration::from_mins(1);
 
-/// The backup of one moment while it is written.
+/// One archive's part of a backup while it is written.
 struct Extraction<'a, 'b, 'c> {
     store: &'a Arc<ArchiveStore>,
     catalog: &'a Catalog,
     moment: &'a ChosenMoment,
     erasures: &'a Erasures,
     work: &'a mut OpenWork,
-    writer: BackupWriter<'b, 'c>,
+    writer: &'a mut BackupWriter<'b, 'c>,
     lines: Vec<u8>,
     counts: Counts,
     shown: Instant,
@@ -64,7 +67,7 @@ struct PartItems<'a> {
 
 /// Runs `quorate archive extract`.
 pub(crate) async fn extract(
-    store: &Arc<ArchiveStore>,
+    config: &Config,
     arguments: &ExtractArguments,
     printer: &mut Printer<'_>,
 ) -> Result<(), ArchiveError> {
@@ -72,11 +75,20 @@ pub(crate) async fn extract(
         file,
         moment,
         selection,
+        leave_confinement,
     } = arguments;
     if file.exists() {
         return Err(format!("{} exists; name a new file", file.display()).into());
     }
-    backup_of(store, moment, selection, Some(file), printer).await?;
+    backup_of(
+        config,
+        moment,
+        selection,
+        *leave_confinement,
+        Some(file),
+        printer,
+    )
+    .await?;
     printer.good(format_args!(
         "{} is a backup of that moment",
         file.display()
@@ -86,34 +98,43 @@ pub(crate) async fn extract(
 
 /// Writes the backup of a moment to a new file or else to a temporary one, and describes it.
 pub(crate) async fn backup_of(
-    store: &Arc<ArchiveStore>,
+    config: &Config,
     arguments: &MomentArguments,
     selection: &Selection,
+    leaves_confinement: bool,
     path: Option<&Path>,
     printer: &mut Printer<'_>,
 ) -> Result<File, ArchiveError> {
     let now = WallTime::from(wall_clock::now());
     let wanted = WantedMoment {
         time: arguments.at.and_then(|it| it.time(now)),
+        tick_max: Tick::MAX,
         history: arguments.history.as_deref(),
         selection,
     };
-    let mut catalogs = Catalog::load_all(store, WallTime(0)).await?;
-    let moment = wanted.choose(&catalogs)?;
-    let taken = moment.header.began_at;
-    if let Some(future) = wanted
-        .time
-        .filter(|it| *it > now.max(taken).after(AHEAD_MAX))
-    {
+    let (asked, stores) = (
+        wanted.time,
+        open_needed(config, selection, leaves_confinement)?,
+    );
+    let mut sources = common_moment(config, stores, wanted).await?;
+    let mut header = sources[0].moment.header.clone();
+    header.names.clear();
+    for MomentSource { store, moment, .. } in &sources {
+        let names = moment.header.names.clone().into_iter();
+        (header.names)
+            .extend(names.filter(|it| confined_place(config, &it.0) == store.place.as_ref()));
+    }
+    let (taken, header) = (header.began_at, header.with_confinements(config));
+    if let Some(future) = asked.filter(|it| *it > now.max(taken).after(AHEAD_MAX)) {
         return Err(format!(
             "{} is in the future; check the zone of that time",
             time(future.0)
         )
         .into());
     }
-    let names: BTreeSet<_> = moment
-        .jobs
+    let names: BTreeSet<_> = sources
         .iter()
+        .flat_map(|it| &it.moment.jobs)
         .map(|(part, _)| part.name.as_str())
         .collect();
     printer.line(format_args!(
@@ -122,58 +143,86 @@ pub(crate) async fn backup_of(
         now.0.saturating_sub(taken.0) / 1_000,
         Vec::from_iter(names).join(", ")
     ));
-    if let Some(remark) = &moment.remark {
+    if let Some(remark) = &sources[0].moment.remark {
         printer.line(format_args!(
             "warning: that is an earlier moment, because {remark}"
         ));
     }
-    if catalogs.len() > 1 {
-        printer.line(format_args!("it is of the history {}", moment.history));
+    if let Some(source) = sources.iter().find(|it| it.has_other_histories) {
+        printer.line(format_args!(
+            "it is of the history {}",
+            source.moment.history
+        ));
     }
-    catalogs.retain(|it| it.history == moment.history);
-    let (mut catalog, mut attempts) = (catalogs.pop().unwrap_or_default(), 1);
-    // The bases that cannot be read, and whose parts have an earlier one for this moment.
-    let mut passed_over = BTreeSet::new();
+    let mut attempts = 1;
     loop {
-        let mut work = OpenWork::new(arguments.open_work.as_deref())?;
+        let (mut work, mut read) = (OpenWork::new(arguments.open_work.as_deref())?, 0);
         let attempt = async {
-            let erasures = Erasures::load(store).await?;
-            work.find_later_effects(store, &catalog, &moment, &erasures)
-                .await?;
-            let extraction = Extraction {
-                store,
-                catalog: &catalog,
-                moment: &moment,
-                erasures: &erasures,
-                work: &mut work,
-                writer: BackupWriter::create_or_temporary(path, printer)?,
-                lines: Vec::new(),
-                counts: Counts::default(),
-                shown: Instant::now(),
-            };
-            extraction.run().await
+            let mut writer = BackupWriter::create_or_temporary(path, printer)?;
+            write_line(&mut writer, &header).map_err(unwritten)?;
+            let mut counts = Counts::default();
+            for (index, source) in sources.iter().enumerate() {
+                read = index;
+                counts = add_source(source, &mut work, &mut writer, counts).await?;
+            }
+            if counts.actors == 0 {
+                (writer.printer).line("warning: that moment has none of the chosen actors; `quorate archive states` shows when one has existed");
+            }
+            let ended_at = taken;
+            write_line(&mut writer, &Line::End { counts, ended_at }).map_err(unwritten)?;
+            writer.finish_for_passes().map_err(unwritten)
         };
-        match attempt.await {
+        let (result, source) = (attempt.await, &mut sources[read]);
+        match result {
             Ok(file) => return work.report(printer).map(|()| file),
             Err(ArchiveError::Missing(name) | ArchiveError::Damaged(name))
-                if catalog.can_spare(&name, moment.tick) =>
+                if source.catalog.can_spare(&name, source.moment.tick) =>
             {
                 printer.line(format_args!(
                     "the object {name} cannot be read, so an earlier copy and more saves are read"
                 ));
-                passed_over.insert(name);
+                source.passed_over.insert(name);
             }
             Err(error) if error.may_pass() && attempts < ATTEMPTS_MAX => attempts += 1,
             Err(error) => return Err(error),
         }
-        catalog = Catalog::load(store, moment.history.clone(), WallTime(0)).await?;
-        catalog.retain_bases(|it| !passed_over.contains(it));
+        let history = source.moment.history.clone();
+        source.catalog = Catalog::load(&source.store, history, WallTime(0)).await?;
+        (source.catalog).retain_bases(|it| !source.passed_over.contains(it));
     }
 }
 
+/// Writes the actors of one archive, and adds them to `counts`.
+async fn add_source(
+    MomentSource {
+        store,
+        catalog,
+        moment,
+        ..
+    }: &MomentSource,
+    work: &mut OpenWork,
+    writer: &mut BackupWriter<'_, '_>,
+    counts: Counts,
+) -> Result<Counts, ArchiveError> {
+    let erasures = &Erasures::load(store).await?;
+    work.find_later_effects(store, catalog, moment, erasures)
+        .await?;
+    let extraction = Extraction {
+        store,
+        catalog,
+        moment,
+        erasures,
+        work,
+        writer,
+        lines: Vec::new(),
+        counts,
+        shown: Instant::now(),
+    };
+    extraction.run().await
+}
+
 impl Extraction<'_, '_, '_> {
-    async fn run(mut self) -> Result<File, ArchiveError> {
-        write_line(&mut self.lines, &self.moment.header).map_err(unwritten)?;
+    async fn run(mut self) -> Result<Counts, ArchiveError> {
         let jobs = &self.moment.jobs;
         for jobs in jobs.chunk_by(|a, b| a.0.name == b.0.name) {
             if self.moment.header.keys.is_empty() {
@@ -188,13 +237,8 @@ impl Extraction<'_, '_, '_> {
                 }
             }
         }
-        if self.counts.actors == 0 {
-            (self.writer.printer).line("warning: that moment has none of the chosen actors; `quorate archive states` shows when one has existed");
-        }
-        let (counts, ended_at) = (self.counts, self.moment.header.began_at);
-        write_line(&mut self.lines, &Line::End { counts, ended_at }).map_err(unwritten)?;
         self.writer.write_all(&self.lines).map_err(unwritten)?;
-        self.writer.finish_for_passes().map_err(unwritten)
+        Ok(self.counts)
     }
 
     /// Adds the actors within a range, which covers these parts.

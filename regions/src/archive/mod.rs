@@ -7,7 +7,7 @@
 //! - `catalog`: the objects of one cluster; `erasures` has the keys that must stay hidden.
 //! - `run`: follows the nodes, and keeps the archive in order.
 //! - `moment`: chooses a moment; `extract` makes a backup of it, and `open_work` lists its
-//!   messages.
+//!   messages. `sources` finds the moment that several archives have in common.
 //! - `states`, `verify`, `erase`: the commands with these names.
 
 pub(crate) mod arguments;
@@ -21,6 +21,7 @@ mod moment;
 mod objects;
 mod open_work;
 pub(crate) mod run;
+mod sources;
 pub(crate) mod states;
 pub(crate) mod verify;
 

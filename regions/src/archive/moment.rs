@@ -1,7 +1,7 @@
 //! [`ChosenMoment`]: the moment that a command takes for the time that it was given (H7). Pure
 //! code.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::catalog::Catalog;
 use crate::backup::client::arguments::Selection;
@@ -16,6 +16,8 @@ use crate::terminal::time;
 pub(super) struct WantedMoment<'a> {
     /// `None` for the latest one.
     pub(super) time: Option<WallTime>,
+    /// The last tick that the other archives of the cluster have.
+    pub(super) tick_max: Tick,
     pub(super) history: Option<&'a str>,
     pub(super) selection: &'a Selection,
 }
@@ -41,7 +43,12 @@ struct HistoryOffer<'a> {
 }
 
 impl WantedMoment<'_> {
-    pub(super) fn choose(&self, catalogs: &[Catalog]) -> Result<ChosenMoment, String> {
+    /// Chooses a moment of the selected `names`. Their error counts unless the archive is empty.
+    pub(super) fn choose(
+        &self,
+        catalogs: &[Catalog],
+        names: Result<BTreeSet<String>, String>,
+    ) -> Result<ChosenMoment, String> {
         let catalogs = catalogs
             .iter()
             .filter(|it| self.history.is_none_or(|name| it.history == name));
@@ -49,8 +56,7 @@ impl WantedMoment<'_> {
         if catalogs.is_empty() {
             return Err("the archive is empty, or has no such history; check archive.url, and see `quorate archive verify`".to_owned());
         }
-        let names = catalogs.iter().flat_map(|it| it.coverage.names.keys());
-        let names = self.selection.choose(names, "the archive")?;
+        let names = names?;
         let offers: Vec<_> = catalogs.iter().map(|it| self.offer(it, &names)).collect();
         let mut fitting: Vec<_> = offers
             .iter()
@@ -105,7 +111,10 @@ impl WantedMoment<'_> {
             catalog,
             moments: coverage.moments(&parts),
             jobs,
-            wanted: self.time.map_or(Tick::MAX, |it| coverage.tick_at(it)),
+            wanted: self
+                .time
+                .map_or(Tick::MAX, |it| coverage.tick_at(it))
+                .min(self.tick_max),
         }
     }
 
@@ -160,6 +169,7 @@ impl WantedMoment<'_> {
                 .filter(|it| tick.is_none_or(|tick| coverage.has_name_at(&it.0, tick)))
                 .collect(),
             keys: self.selection.key_set(),
+            confined: BTreeMap::new(),
         }
     }
 }

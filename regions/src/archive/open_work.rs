@@ -35,8 +35,8 @@ pub(super) struct OpenWork {
     last: Option<UnsentFacts>,
     has_dropped_last: bool,
     to_erased: u64,
-    /// The sentence that says which later effects the archive cannot know.
-    unknown: String,
+    /// The sentences that say which later effects each archive cannot know.
+    unknown: Vec<String>,
 }
 
 /// The stage, the name of the sender, and the receiver with its method.
@@ -112,7 +112,7 @@ impl OpenWork {
             .end_of(moment.tick);
         let known_to = time(coverage.time_of(known_to.unwrap_or(moment.tick)).0);
         // The damage of a later segment must not stand in the way of this moment.
-        self.unknown = match self
+        let unknown = match self
             .count_later_effects(store, catalog, moment, erasures)
             .await
         {
@@ -122,6 +122,7 @@ impl OpenWork {
             ),
             Err(error) => return Err(error),
         };
+        self.unknown.push(store.about(unknown));
         Ok(())
     }
 
@@ -192,7 +193,7 @@ impl OpenWork {
                 printer.line(printable(&format!("  {count} of {sender}{receiver}")));
             }
         }
-        printer.line(&self.unknown);
+        printer.line(self.unknown.join("\n"));
         if self.to_erased > 0 {
             printer.line(format_args!(
                 "{} messages to erased keys are left out",

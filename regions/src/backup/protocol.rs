@@ -63,6 +63,15 @@ pub(crate) enum BackupRequest {
     Base(Part, BasePosition),
     /// `()`. A node without a journal refuses it.
     Archived(Option<ArchiveReport>),
+    /// The answer to this encoded request, which reads a confined place (J5).
+    From(CommandOrigin, Vec<u8>),
+}
+
+/// The region in the file of a command, and whether it has the option `--leave-confinement`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct CommandOrigin {
+    pub(crate) region: String,
+    pub(crate) leaves_confinement: bool,
 }
 
 /// The start of a page of a base.
@@ -229,6 +238,15 @@ pub(crate) struct RestoreRules {
 pub(crate) type WriteReport = Vec<(String, Result<bool, BackupError>)>;
 
 impl BackupRequest {
+    /// Returns whether the answer has saved data of this name.
+    pub(crate) fn reads(&self, name: &String) -> bool {
+        match self {
+            Self::Read(part, _) | Self::Base(part, _) => part.name == *name,
+            Self::Journal(request) => request.names.contains(name),
+            _ => false,
+        }
+    }
+
     /// Returns the right that the request needs, and its line in the audit log. `None` if it
     /// neither returns saved data nor changes anything, so that the right to read suffices.
     pub(crate) fn audited(&self) -> Option<(Right, AuditedAction)> {
@@ -276,6 +294,7 @@ impl BackupRequest {
             | Self::Reads(..)
             | Self::Holds
             | Self::Archived(_)
+            | Self::From(..)
             | Self::Check(..) => return None,
         };
         Some((right, action.repeating()))

@@ -41,6 +41,14 @@ pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
             age / 1_000
         ));
     }
+    for (place, age) in &status.place_archive_ages_ms {
+        let moment = age.map_or("no moment yet".to_owned(), |it| {
+            format!("a moment that is {} s old", it / 1_000)
+        });
+        printer.line(format_args!(
+            "The archive of the place {place} has {moment}."
+        ));
+    }
     let regions: Vec<_> = status
         .regions
         .iter()

@@ -9,6 +9,8 @@ use super::backup::holders;
 use crate::Config;
 use crate::archive::arguments::{EraseArguments, ExtractArguments, RunArguments, StatesArguments};
 use crate::archive::{ArchiveStore, erase, extract, run, states, verify};
+use crate::backup::client::confined::confined_place;
+use crate::id::PlaceName;
 use crate::terminal::Printer;
 
 #[derive(Subcommand)]
@@ -18,7 +20,11 @@ pub(super) enum ArchiveCommand {
     /// Print the history of one actor as JSON Lines; needs no cluster
     States(StatesArguments),
     /// Read all objects, and name the moments and the gaps; needs no cluster
-    Verify,
+    Verify {
+        /// Read the archive of this confined place
+        #[arg(long)]
+        place: Option<PlaceName>,
+    },
     /// Write a backup of one moment to a file; needs no cluster
     Extract(ExtractArguments),
     /// Remove a key that was deleted from all of the history
@@ -31,32 +37,43 @@ pub(super) async fn outcome(
     config: Config,
     printer: &mut Printer<'_>,
 ) -> Result<Result<(), String>, Exit> {
-    let store = ArchiveStore::open(&config).map_err(|why| printer.fail(why))?;
+    let open = |place: Option<&PlaceName>, printer: &mut Printer<'_>| {
+        ArchiveStore::open(&config, place).map_err(|why| printer.fail(why))
+    };
     let outcome = match command {
         ArchiveCommand::Run(arguments) => {
-            let holders = holders(config, printer).await?;
+            let place = arguments.place(&config).map_err(|why| printer.fail(why))?;
+            let store = open(place, printer)?;
+            let holders = holders(config, false, printer).await?;
             run::run(&holders, store, arguments, printer).await
         }
         ArchiveCommand::States(arguments) => {
+            let store = open(confined_place(&config, &arguments.name), printer)?;
             printer.reserve_for_data();
             states::states(&store, &arguments, printer).await
         }
-        ArchiveCommand::Verify => verify::verify(&store, printer).await,
-        ArchiveCommand::Extract(arguments) => extract::extract(&store, &arguments, printer).await,
-        ArchiveCommand::Erase(arguments) => match holders(config, printer).await {
-            Ok(holders) => {
-                let erased = erase::erase(&store, Some(&holders), &arguments, printer).await;
-                holders.end(BTreeSet::new()).await;
-                erased
+        ArchiveCommand::Verify { place } => {
+            verify::verify(&open(place.as_ref(), printer)?, printer).await
+        }
+        ArchiveCommand::Extract(arguments) => extract::extract(&config, &arguments, printer).await,
+        ArchiveCommand::Erase(arguments) => {
+            let store = open(confined_place(&config, &arguments.name), printer)?;
+            match holders(config, false, printer).await {
+                Ok(holders) => {
+                    let erased = erase::erase(&store, Some(&holders), &arguments, printer).await;
+                    holders.end(BTreeSet::new()).await;
+                    erased
+                }
+                Err(Exit::NoCluster) if arguments.without_cluster => {
+                    erase::erase(&store, None, &arguments, printer).await
+                }
+                Err(exit) => {
+                    printer
+                        .line("Nothing was erased. If the cluster is gone, add --without-cluster.");
+                    return Err(exit);
+                }
             }
-            Err(Exit::NoCluster) if arguments.without_cluster => {
-                erase::erase(&store, None, &arguments, printer).await
-            }
-            Err(exit) => {
-                printer.line("Nothing was erased. If the cluster is gone, add --without-cluster.");
-                return Err(exit);
-            }
-        },
+        }
     };
     Ok(outcome.map_err(String::from))
 }

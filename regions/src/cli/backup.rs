@@ -10,7 +10,7 @@ use super::Exit;
 use super::archive::{self, ArchiveCommand};
 use super::cluster::connect;
 use crate::Config;
-use crate::archive::{ArchiveStore, extract};
+use crate::archive::extract;
 use crate::backup::client::arguments::{BackupArguments, RestoreArguments, Selection};
 use crate::backup::client::holders::Holders;
 use crate::backup::client::{contents, export, restore, take};
@@ -79,7 +79,12 @@ async fn outcome(
             if is_standard(&arguments.file) {
                 printer.reserve_for_data();
             }
-            let holders = holders(loaded(config, printer)?, printer).await?;
+            let holders = holders(
+                loaded(config, printer)?,
+                arguments.leave_confinement,
+                printer,
+            )
+            .await?;
             let taken = take::backup(&holders, &arguments, printer).await;
             holders.end(taken.clone().unwrap_or_default()).await;
             taken
@@ -90,7 +95,12 @@ async fn outcome(
             archive::outcome(command, loaded(config, printer)?, printer).await?
         }
         BackupCommand::Restore(arguments) => {
-            let holders = holders(loaded(config, printer)?, printer).await?;
+            let holders = holders(
+                loaded(config, printer)?,
+                arguments.leave_confinement,
+                printer,
+            )
+            .await?;
             let restored = match arguments.moment.at {
                 Some(_) => restore_moment(&holders, arguments, printer).await,
                 None => restore::restore(&holders, arguments, printer).await,
@@ -106,12 +116,10 @@ async fn restore_moment(
     arguments: RestoreArguments,
     printer: &mut Printer<'_>,
 ) -> Result<(), String> {
-    let extracted = async {
-        let store = ArchiveStore::open(&holders.config)?;
-        let (moment, selection) = (&arguments.moment, &arguments.selection);
-        Ok(extract::backup_of(&store, moment, selection, None, printer).await?)
-    };
-    let file = extracted.await.map_err(restore::unchanged)?;
+    let (moment, selection) = (&arguments.moment, &arguments.selection);
+    let leaves = arguments.leave_confinement;
+    let file = extract::backup_of(&holders.config, moment, selection, leaves, None, printer).await;
+    let file = file.map_err(|why| restore::unchanged(why.into()))?;
     restore::restore_file(holders, arguments, file, printer).await
 }
 
@@ -121,7 +129,12 @@ fn loaded(config: Result<Config, ConfigError>, printer: &mut Printer<'_>) -> Res
 
 pub(super) async fn holders(
     config: Config,
+    leaves_confinement: bool,
     printer: &mut Printer<'_>,
 ) -> Result<Arc<Holders>, Exit> {
-    Ok(Holders::new(connect(&config, printer).await?, config))
+    Ok(Holders::new(
+        connect(&config, printer).await?,
+        config,
+        leaves_confinement,
+    ))
 }

@@ -40,6 +40,9 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
         "After a loss, a singleton is away for at most {} s.",
         config.fail_over_max().as_secs_f64()
     ));
+    for (name, it) in config.confined() {
+        printer.line(format_args!("{name} is confined to {}.", it.confinement));
+    }
     rights::check(config, access, printer);
     warn_of_default_homes(config, printer);
     if config.tls.is_some() && config.cluster.form {

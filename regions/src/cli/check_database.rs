@@ -34,7 +34,8 @@ pub(super) async fn check(
             "The file has no section [{section}] for {region}."
         ));
     }
-    Exit::of(&Vec::from_iter(results.into_iter().filter_map(Result::err)))
+    let failures: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+    Exit::of(&failures)
 }
 
 #[cfg(feature = "postgres")]

@@ -72,9 +72,14 @@ impl Config {
         &self.later().databases.confined
     }
 
-    /// Returns the archives of the confined places.
-    pub(crate) fn place_archives(&self) -> &BTreeMap<PlaceName, ArchiveConfig> {
-        &self.later().databases.archives
+    /// Returns `[archive]`, and the archive of each confined place with its place.
+    pub(crate) fn archives(&self) -> impl Iterator<Item = (Option<&PlaceName>, &ArchiveConfig)> {
+        let placed = self.later().databases.archives.iter();
+        let placed = placed.map(|(place, it)| (Some(place), it));
+        self.archive()
+            .map(|it| (None, it))
+            .into_iter()
+            .chain(placed)
     }
 }
 

@@ -75,7 +75,9 @@ use std::path::Path;
 
 pub use self::builder::{ConfigBuilder, Setting};
 pub use self::checked::Config;
-pub(crate) use self::databases::{ConfinedNames, Confinement, StoreName};
+#[cfg(feature = "admin")]
+pub(crate) use self::databases::ConfinedNames;
+pub(crate) use self::databases::{Confinement, StoreName};
 pub(crate) use self::digest::COMMON_SECTIONS;
 pub use self::host_port::HostPort;
 #[cfg(feature = "admin")]

@@ -42,29 +42,31 @@ impl Shapes {
     }
 
     /// Adds the capabilities that a shard needs which saves in `store` and copies from `source`.
-    pub(crate) fn with_needed(
-        mut self,
-        store: Option<&StoreName>,
-        source: Option<&StoreName>,
-    ) -> Self {
-        self.states.extend(store.map(saves_in));
+    pub(crate) fn with_needed(mut self, store: &StoreName, source: Option<&StoreName>) -> Self {
+        self.states.push(saves_in(store));
         self.states.extend(source.map(reads_from));
         self
     }
 
-    /// Adds the capabilities of a node that reaches these stores. Its file may name one of them.
+    /// Adds the capabilities of a node that reaches these stores. It may save in only some.
     pub(crate) fn with_stores<'a>(
         mut self,
         reached: impl Iterator<Item = &'a StoreName>,
-        named: Option<&StoreName>,
+        may_save: impl Fn(&StoreName) -> bool,
     ) -> Self {
         self.states.push(StoredState::PACKED_SHAPE);
         for store in reached {
             self.states.push(reads_from(store));
-            if named.is_none_or(|named| named == store) {
+            if may_save(store) {
                 self.states.push(saves_in(store));
             }
         }
+        self
+    }
+
+    /// Adds the capability to keep a confinement, if a shard needs that or a node has it.
+    pub(crate) fn with_confinement(mut self, is_confined: bool) -> Self {
+        self.states.extend(is_confined.then_some(STORE_SHAPES + 4));
         self
     }
 
@@ -190,7 +192,9 @@ mod tests {
         assert_eq!(shapes(&[2, 1], &[5]).before_upgrade(), shapes(&[1], &[5]));
         assert_eq!(shapes(&[], &[6, 5]).before_upgrade(), shapes(&[], &[5]));
         for types in [shapes(&[], &[]), shapes(&[1], &[])] {
-            let node = types.clone().with_stores([StoreName::Regions].iter(), None);
+            let node = types
+                .clone()
+                .with_stores([StoreName::Regions].iter(), |_| true);
             assert_eq!([&node.before_upgrade(), &node.written()], [&types; 2]);
         }
     }

@@ -123,13 +123,16 @@ impl StartNotes {
     ) -> Option<impl Future<Output = ()> + use<>> {
         let (_, deaths) = *self.table().suspects.get(&id_of(name, key))?;
         let pause = pause_after_death(deaths - 1);
-        let child = key.map_or_else(String::new, |key| format!(" (child {key:?})"));
+        let hidden = key.filter(|_| quorate::host::hides_keys_of(name));
+        let child = key
+            .xor(hidden)
+            .map_or_else(String::new, |key| format!(" (child {key:?})"));
         let problem: Arc<str> = Arc::from(format!(
             "{name}{child} was starting when this node's process died (deaths in a row: {deaths}), and waits {} s before it starts again; \
              if this repeats, correct its `#[init]`, `#[continued]` or `#[tick]`; a restart of the node ends the wait",
             pause.as_secs()
         ));
-        tracing::warn!("{problem}");
+        tracing::warn!(child = hidden, "{problem}");
         self.table().waiting.push(Arc::clone(&problem));
         Some(async move {
             tokio::time::sleep(pause).await;

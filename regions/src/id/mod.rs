@@ -17,9 +17,11 @@ pub(crate) use attachment::{AttachedText, Attachment};
 pub(crate) use hash::{TextHash, hash, hash_bytes, mix};
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
 pub(crate) use name::{DatabaseName, PlaceName};
-pub(crate) use shard::{Part, SHARDS, ShardName, ShardSets, name_of, shard_of, unsharded};
 #[cfg(feature = "admin")]
-pub(crate) use shard::{label_of, short};
+pub(crate) use shard::short;
+pub(crate) use shard::{
+    Part, SHARDS, ShardName, ShardSets, label_of, name_of, shard_of, unsharded,
+};
 
 /// Number of bits in a [`Ballot`] below the configuration version.
 const BALLOT_BITS: u32 = 40;

@@ -32,16 +32,16 @@ pub(crate) struct ArchiveReport {
 }
 
 pub(super) struct ArchiveAges {
-    /// The archive in the file of this node.
-    own_url: String,
+    /// The archives in the file of this node, each with its confined place.
+    own: BTreeMap<String, Option<String>>,
     reports: BTreeMap<String, (Duration, ArchiveReport)>,
     had_problem: bool,
 }
 
 impl ArchiveAges {
-    pub(super) fn new(own_url: &str) -> Self {
+    pub(super) fn new<'a>(own: impl Iterator<Item = (Option<String>, &'a str)>) -> Self {
         Self {
-            own_url: shown(own_url),
+            own: own.map(|(place, url)| (shown(url), place)).collect(),
             reports: BTreeMap::new(),
             had_problem: false,
         }
@@ -56,19 +56,37 @@ impl ArchiveAges {
         });
         // A failed trial with another URL has left no archive that could fall behind.
         let is_new_archive = report.newest.is_some() && self.reports.len() < ARCHIVES_MAX;
-        if !is_outdone && (last.is_some() || is_new_archive || report.url == self.own_url) {
+        if !is_outdone && (last.is_some() || is_new_archive || self.own.contains_key(&report.url)) {
             self.reports.insert(report.url.clone(), (now, report));
         }
     }
 
     pub(super) fn age(&self, time: WallTime) -> Option<Duration> {
         let oldest = self.reports.values().map(|(_, it)| it.newest).min()??;
-        Some(age_of(oldest, time))
+        // Without one of several archives, the others have no moment of the whole cluster.
+        let has_all =
+            self.own.len() == 1 || self.own.keys().all(|it| self.reports.contains_key(it));
+        has_all.then(|| age_of(oldest, time))
+    }
+
+    pub(super) fn place_ages(&self, time: WallTime) -> BTreeMap<String, Option<Duration>> {
+        let age = |url| Some(age_of(self.reports.get(url)?.1.newest?, time));
+        let places = self
+            .own
+            .iter()
+            .filter_map(|(url, place)| Some((place.clone()?, age(url))));
+        places.collect()
     }
 
     pub(super) fn problems(&self, now: Duration, time: WallTime) -> Vec<String> {
-        let is_unheard = !self.reports.contains_key(&self.own_url) && now >= AGE_MAX;
-        let unheard = is_unheard.then(|| format!("no `quorate archive run` follows this cluster for the archive {}, so nothing new can be restored; start that command with the same archive.url, and read its output", self.own_url));
+        let unheard = self
+            .own
+            .iter()
+            .filter(|it| !self.reports.contains_key(it.0) && now >= AGE_MAX);
+        let unheard = unheard.map(|(url, place)| {
+            let how = place.as_ref().map_or("the same archive.url".to_owned(), |it| format!("--place {it}"));
+            format!("no `quorate archive run` follows this cluster for the archive {url}, so nothing new can be restored; start that command with {how}, and read its output")
+        });
         let problems = self.reports.values().filter_map(|(at, report)| {
             let lack = match report.newest.map(|it| age_of(it, time)) {
                 Some(age) if age >= AGE_MAX => {
@@ -85,7 +103,7 @@ impl ArchiveAges {
             };
             Some(format!("the archive {} {lack}: {why}", report.url))
         });
-        unheard.into_iter().chain(problems).collect()
+        unheard.chain(problems).collect()
     }
 
     /// Returns whether there is a problem now, and was none at the last call.

@@ -13,7 +13,7 @@ use super::lease::LeaseJournal;
 use super::log::{JournalLog, JournalPage, JournalRequest};
 use super::ticks::{LeaseId, Tick};
 use crate::cluster_time::ClusterTime;
-use crate::config::ArchiveConfig;
+use crate::config::Config;
 use crate::os::clock::ValidityCell;
 use crate::records::WallTime;
 
@@ -30,7 +30,7 @@ const STOP_WAIT: Duration = Duration::from_secs(4);
 /// The most followers that a node waits for.
 const FOLLOWERS_MAX: usize = 16;
 
-/// The journal of a node whose file has `[archive]`.
+/// The journal of a node whose file has an archive.
 pub(crate) struct NodeJournal {
     tick: SharedTick,
     clock: ClusterTime,
@@ -43,18 +43,23 @@ pub(crate) struct NodeJournal {
 }
 
 impl NodeJournal {
-    pub(crate) fn new(config: &ArchiveConfig, tick: SharedTick, clock: ClusterTime) -> Arc<Self> {
+    /// Returns `None` if the file has no archive.
+    pub(crate) fn new(config: &Config, tick: SharedTick, clock: ClusterTime) -> Option<Arc<Self>> {
+        let mib = config.archives().map(|it| it.1.journal_mib).max()?;
+        let urls = config
+            .archives()
+            .map(|(place, it)| (place.map(ToString::to_string), &*it.url));
         // The first use of the clock begins to ask the voters.
         clock.passed();
-        Arc::new(Self {
+        Some(Arc::new(Self {
             tick,
             clock,
-            log: Mutex::new(JournalLog::new(usize::from(config.journal_mib) << 20)),
+            log: Mutex::new(JournalLog::new(usize::from(mib) << 20)),
             cells: Mutex::default(),
             followers: watch::Sender::default(),
-            ages: Mutex::new(ArchiveAges::new(&config.url)),
+            ages: Mutex::new(ArchiveAges::new(urls)),
             started: Instant::now(),
-        })
+        }))
     }
 
     /// Begins the notes of a lease, before its first load.
@@ -136,6 +141,11 @@ impl NodeJournal {
     /// Returns the age of the newest moment that all archives can restore, as far as it is known.
     pub(crate) fn age(&self) -> Option<Duration> {
         self.ages.lock().age(self.now())
+    }
+
+    /// Returns the same for the archive of each confined place alone.
+    pub(crate) fn place_ages(&self) -> BTreeMap<String, Option<Duration>> {
+        self.ages.lock().place_ages(self.now())
     }
 
     /// Returns the age that an alert should use. Without a moment, it is the age of this node.

@@ -40,9 +40,7 @@ impl ConfinedByProgram {
 
     pub(super) fn check(&self, config: &Config) -> Result<(), JoinError> {
         for (name, only) in &self.0 {
-            let places = Places::new(config, name, |it| {
-                Ok::<_, JoinError>(it.is_confined(config))
-            })?;
+            let places = Places::new(config, name, |it| Ok::<_, JoinError>(it.is_confined))?;
             let wanted: Vec<_> = match only {
                 Some(place) => vec![place.as_str()],
                 None => places.names().collect(),

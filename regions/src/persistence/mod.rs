@@ -8,6 +8,7 @@
 //! - `rows`: the entries of actors that lie outside of their records.
 //! - `indexes`: rows that follow the states of a shard.
 //! - `backup`: reads and writes many records, and keeps old ones for backup snapshots.
+//! - `slots`: keeps a silent database from holding the other shards of a name up.
 //! - `convert`: the forms of a saved state.
 
 mod backend;
@@ -24,6 +25,7 @@ mod postgres;
 mod quorum;
 mod rows;
 mod shard_records;
+mod slots;
 mod stores;
 
 pub(crate) use backend::ShardBackend;

@@ -3,6 +3,7 @@
 //! Requests for one key take turns. All requests wait while the marker is saved, so none of them
 //! uses a store that the saved marker does not name.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
@@ -44,6 +45,8 @@ pub(crate) struct ShardRecords {
     pub(super) running: RunningKeys,
     pub(super) indexes: IndexProgress,
     pub(super) moves: mpsc::Sender<MoveRequest>,
+    /// The number of requests that the stores have answered.
+    pub(super) answers: AtomicU64,
     /// The reason why the last step of the mover failed.
     failure: Mutex<Option<String>>,
 }
@@ -72,6 +75,7 @@ impl ShardRecords {
             running: RunningKeys::default(),
             indexes: IndexProgress::default(),
             moves,
+            answers: AtomicU64::default(),
             failure: Mutex::default(),
         });
         records.spawn(Mover::new(Arc::clone(&records), state, requests).run());
@@ -223,11 +227,10 @@ impl ShardRecords {
     /// Returns the shapes that a node needs to run this shard. It never waits.
     pub(crate) fn shapes(&self) -> Shapes {
         match self.access() {
-            StoreAccess::Open(it) => {
-                let marker = it.marker.as_ref();
-                let (store, source) = (marker.map(|it| &it.store), marker.and_then(Marker::source));
-                Shapes::from(it.shapes()).with_needed(store, source)
-            }
+            StoreAccess::Open(it) => match &it.marker {
+                Some(marker) => marker.add_needs(it.shapes().into()),
+                None => it.shapes().into(),
+            },
             _ => Shapes::default(),
         }
     }
@@ -399,6 +402,7 @@ impl ShardRecords {
 
     /// Accepts a result only under a valid lease. Otherwise another holder may have saved since.
     pub(super) fn if_valid<T>(&self, result: T) -> Result<T, SaveError> {
+        self.answers.fetch_add(1, Ordering::Relaxed);
         let is_valid = self.backend.is_lease_valid();
         is_valid.then_some(result).ok_or(SaveError::InDoubt)
     }

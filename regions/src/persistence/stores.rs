@@ -174,7 +174,9 @@ impl Stores {
     ) -> Result<Arc<dyn RecordStore>, SaveError> {
         match name {
             StoreName::Regions => Ok(Arc::new(self.regions.clone())),
-            _ => Ok(self.database(name)?.get(identity, view)),
+            StoreName::Postgres | StoreName::Named(_) => {
+                Ok(self.database(name)?.get(identity, view))
+            }
         }
     }
 
@@ -187,7 +189,7 @@ impl Stores {
     ) -> Option<ShardUsage> {
         match name {
             StoreName::Regions => self.regions.usage(shard, due_by, late_by).await,
-            _ => self
+            StoreName::Postgres | StoreName::Named(_) => self
                 .database(name)
                 .ok()?
                 .usage(shard, due_by, late_by)
@@ -206,7 +208,7 @@ impl Stores {
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
         Ok(match name {
             StoreName::Regions => self.regions.open(&shard_of_rows(resource), epoch),
-            _ => {
+            StoreName::Postgres | StoreName::Named(_) => {
                 let store = self.database(name)?.for_rows().get(identity, None);
                 store.open(resource, epoch)
             }
@@ -225,7 +227,7 @@ impl Stores {
                 let usage = self.regions.usage(&shard, time, time).await;
                 usage.ok_or(SaveError::InDoubt)?
             }
-            _ => {
+            StoreName::Postgres | StoreName::Named(_) => {
                 let store = self.database(name)?.for_rows();
                 store.usage(resource, time, time).await?
             }

@@ -4,8 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate::host::hides_keys_of;
+
 use super::actor_problems::{ANSWER, ActorProblem, FAILURES_MIN, Finding};
 use super::metrics;
+use crate::id::hash;
+use crate::os::random;
 
 /// The most characters of a key, and of an error's text, in a sentence. With more, the sentence
 /// would lose its remedy in the node's [note](super::MemberNote).
@@ -29,6 +33,10 @@ pub(crate) enum Subject {
 #[derive(Default)]
 pub(crate) struct ProblemReport {
     reported: BTreeSet<(ActorProblem, Subject)>,
+    /// The hash that the log has for each problem of a confined place (J4).
+    hashes: BTreeMap<(ActorProblem, Subject), String>,
+    /// Keeps a reader of those hashes from trying keys.
+    salt: Option<u64>,
 }
 
 impl ProblemReport {
@@ -51,15 +59,31 @@ impl ProblemReport {
         for (kind, subject) in before.difference(&self.reported) {
             metrics::actor_problems(subject.name(), *kind, 0);
         }
+        self.hashes.retain(|id, _| joined.contains_key(id));
         let report = |(id, finding): (&(ActorProblem, Subject), &Finding)| {
             metrics::actor_problems(id.1.name(), finding.kind, finding.count);
             let sentence = sentence(&id.1, finding);
+            if hides_keys_of(id.1.name()) {
+                return self.confined(id, &finding.key, &sentence);
+            }
             if !before.contains(id) {
                 tracing::warn!("{sentence}");
             }
             sentence
         };
         joined.iter().map(report).collect()
+    }
+
+    /// Returns a sentence as other regions may store it, with a hash that leads to this node's log.
+    fn confined(&mut self, id: &(ActorProblem, Subject), key: &str, sentence: &str) -> String {
+        let hash = self.hashes.entry(id.clone()).or_insert_with(|| {
+            let salt = self.salt.get_or_insert_with(random::u64).to_string();
+            let hash = format!("#{:08x}", hash(&[&salt, key, &salt]) >> 32);
+            tracing::warn!(hash, "{sentence}");
+            hash
+        });
+        let (kept, _) = cut_users_text(sentence);
+        format!("{kept}; this node's log has the details under {hash}")
     }
 }
 
@@ -178,9 +202,17 @@ fn remedy_for_waiting(work: &str) -> &'static str {
 }
 
 /// Removes the keys, the names of reminders and the texts of errors from a node's sentence (Z7).
-/// They stand in quotes, or behind a colon that follows the name of an actor with its scope.
 #[cfg(any(test, feature = "admin"))]
 pub(crate) fn without_users_text(sentence: &str) -> String {
+    match cut_users_text(sentence) {
+        (kept, true) => kept + "; an operator sees the details",
+        (kept, false) => kept,
+    }
+}
+
+/// Returns a sentence without the texts of users, and whether its end is cut off. Those texts stand
+/// in quotes, or behind a colon that follows the name of an actor with its scope.
+fn cut_users_text(sentence: &str) -> (String, bool) {
     let (mut kept, mut letters) = (String::new(), sentence.chars());
     while let Some(letter) = letters.next() {
         match letter {
@@ -192,11 +224,11 @@ pub(crate) fn without_users_text(sentence: &str) -> String {
                 }
                 kept.push_str("\"…\"");
             }
-            ':' if kept.contains('/') => return kept + "; an operator sees the details",
+            ':' if kept.contains('/') => return (kept, true),
             _ => kept.push(letter),
         }
     }
-    kept
+    (kept, false)
 }
 
 fn shortened(text: &str, chars_max: usize) -> String {

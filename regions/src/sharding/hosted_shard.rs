@@ -97,7 +97,7 @@ impl SingletonHost for HostedShard {
     fn readable_shapes(&self) -> Shapes {
         let actors = self.actors.as_ref();
         actors
-            .map(|it| self.name.readable(it.types().shapes()))
+            .map(|it| self.name.rules.readable(it.types().shapes()))
             .unwrap_or_default()
     }
 

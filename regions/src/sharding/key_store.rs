@@ -1,6 +1,7 @@
 //! The store of one keyed actor or supervised child: the record of its key.
 
 use std::any::Any;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -132,11 +133,9 @@ impl Shared {
         let record = record_of(state, self.loaded.lock().arguments.clone());
         let mut due = DueTimes::of(&record);
         let slot = self.queue.store_slot(SlotKind::Save);
-        due.expires_at = self
-            .records
-            .save_in_order(&self.key, record, self.lifetime, facts, ordered)
-            .await?;
-        slot.succeed();
+        let saving =
+            pin!((self.records).save_in_order(&self.key, record, self.lifetime, facts, ordered));
+        due.expires_at = self.records.in_slot(slot, saving).await?;
         self.due.change(|it| *it = Some(due));
         Ok(())
     }
@@ -150,13 +149,15 @@ impl StateStore for KeyStore {
             let slot = own.loaded.lock().first_slot.take();
             let slot = slot.unwrap_or_else(|| own.queue.store_slot(SlotKind::Load));
             let found = if is_running {
-                own.records.load(&own.key).await?
+                own.records
+                    .in_slot(slot, pin!(own.records.load(&own.key)))
+                    .await?
             } else {
-                let (found, running) = own.records.load_for_start(&own.key).await?;
+                let loading = pin!(own.records.load_for_start(&own.key));
+                let (found, running) = own.records.in_slot(slot, loading).await?;
                 own.loaded.lock().running = Some(running);
                 found
             };
-            slot.succeed();
             let record = found.record.unwrap_or_default();
             let due = DueTimes::of(&record);
             own.due.change(|it| *it = Some(due));

@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 
 use crate::cluster_time::ClusterTime;
 use crate::config::{Confinement, StoreName};
-use crate::hosting::{LeaseProblems, LeaseStore, Shapes, Task};
+use crate::hosting::{LeaseProblems, LeaseStore, Task};
 use crate::id::{Epoch, ResourceId, shard_of};
 use crate::persistence::{
     IndexFunction, LeaseRows, Marker, MoveStage, ShardBackend, ShardPresence, ShardRecords,
@@ -106,11 +106,6 @@ impl HostedName {
             ));
         }
         Ok(())
-    }
-
-    /// Adds the capabilities of this node to the shapes that its program reads.
-    pub(super) fn readable(&self, program: Shapes) -> Shapes {
-        program.with_stores(self.rules.reached(), self.rules.named.as_ref())
     }
 
     /// Opens the records of a shard whose lease this node has won.
@@ -394,6 +389,10 @@ impl ShardBackend for NodeBackend {
 
     fn view(&self, key: &str, record: &Record) -> Option<String> {
         self.actors.view(key, record)
+    }
+
+    fn has_several_databases(&self) -> bool {
+        self.name.rules.listed.len() > 1
     }
 
     fn indexes(&self) -> &[IndexFunction] {

@@ -117,7 +117,7 @@ impl ShardData {
             return Ok(());
         };
         if self
-            .move_to_reader(Shapes::default().with_needed(Some(&marker.store), marker.source()))
+            .move_to_reader(marker.add_needs(Shapes::default()))
             .await
         {
             return Err(Refused::Moving);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::config::{Config, Confinement, RegionName, StoreName};
+use crate::hosting::Shapes;
 use crate::persistence::Marker;
 
 use super::PlacedName;
@@ -21,7 +22,7 @@ pub(crate) struct StoreRules {
     /// The stores that the file describes.
     described: BTreeMap<StoreName, Confinement>,
     /// Whether the file confines the place, and whether the program demands that.
-    pub(crate) is_confined: bool,
+    is_confined: bool,
     is_demanded: bool,
 }
 
@@ -37,7 +38,7 @@ impl StoreRules {
             named: config.stores().names.get(name.name).map(|it| (*it).into()),
             listed: config.listed_stores(name.name, name.place_name()).to_vec(),
             described: databases.chain([regions]).collect(),
-            is_confined: name.is_confined(config),
+            is_confined: name.is_confined,
             is_demanded,
         }
     }
@@ -46,6 +47,20 @@ impl StoreRules {
     pub(super) fn reached(&self) -> impl Iterator<Item = &StoreName> {
         let reached = self.described.iter().filter(|it| self.is_within(it.1));
         reached.map(|(name, _)| name)
+    }
+
+    /// Adds the capabilities of this node to the shapes that its program reads. Without them, two
+    /// nodes that refuse a shard would pass it back and forth.
+    pub(super) fn readable(&self, program: Shapes) -> Shapes {
+        let may_save = |store: &StoreName| {
+            self.named.as_ref().is_none_or(|it| it == store) && self.meets_demand(store)
+        };
+        let shapes = program.with_stores(self.reached(), may_save);
+        shapes.with_confinement(self.is_confined)
+    }
+
+    fn meets_demand(&self, store: &StoreName) -> bool {
+        !self.is_demanded || self.confinement(store).is_confined()
     }
 
     pub(super) fn confinement(&self, store: &StoreName) -> Confinement {
@@ -90,7 +105,7 @@ impl StoreRules {
                 "they are confined to {confinement}, and its file does not confine the place; \
                  [singletons.{section}] needs `databases` whose sections have `regions`"
             )
-        } else if self.is_demanded && !self.confinement(store).is_confined() {
+        } else if !self.meets_demand(store) {
             "its program confines them; `quorate move-records` needs a program without `confine` \
              to move them into their place, or out of it"
                 .to_owned()

@@ -262,6 +262,7 @@ impl WorkflowActor {
             code: &self.code,
             system: cx.system(),
             id: cx.key().unwrap_or_default(),
+            place: crate::sharding::RefNames::place_of(cx),
             now,
             refused: &self.summary.refused,
             repeats,

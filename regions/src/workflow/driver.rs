@@ -49,6 +49,7 @@ pub(super) struct RunInput<'a> {
     pub(super) code: &'a WorkflowCode,
     pub(super) system: &'a System,
     pub(super) id: &'a str,
+    pub(super) place: Option<&'a str>,
     pub(super) now: u64,
     pub(super) refused: &'a [RefusedStep],
     /// Whether the refused steps are made again.
@@ -81,6 +82,7 @@ pub(super) fn plan(input: &RunInput<'_>, history: &mut Vec<Entry>) -> Result<Wri
         workflow: input.code.settings.name,
         signals: input.code.settings.signal_names(),
         id: input.id.to_owned(),
+        place: input.place.map(str::to_owned),
         replay: RefCell::new(Replay::new(take(history), input.refused, input.now)),
         tasks: RefCell::default(),
     });

@@ -24,6 +24,7 @@ pub(super) struct Run {
     pub(super) workflow: &'static str,
     pub(super) signals: Vec<&'static str>,
     pub(super) id: String,
+    pub(super) place: Option<String>,
     pub(super) replay: RefCell<Replay>,
     pub(super) tasks: RefCell<RunTasks>,
 }

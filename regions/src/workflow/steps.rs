@@ -32,6 +32,12 @@ impl Steps {
         &self.0.id
     }
 
+    /// Returns the place [at](crate::workflows::Workflows::at) which this workflow was started, if
+    /// its kind has places. A step names it to reach the actors of the same place.
+    pub fn place(&self) -> Option<&str> {
+        self.0.place.as_deref()
+    }
+
     /// Calls a method of an `#[autosaved]` actor, and returns its reply.
     ///
     /// The method runs once, however long its actor is away. An `Err` undoes its turn and is the

@@ -22,6 +22,7 @@ use std::fmt;
 
 use bytes::Bytes;
 
+use crate::header::confined::hides_keys_of;
 use crate::header::ref_name::RefName;
 use crate::mutations::ActorMutation;
 use crate::storage::record::{PackedInput, owned, put_bytes, put_state};
@@ -187,6 +188,11 @@ impl UnsentMessage {
     pub(super) fn problem(&self, why: &str) -> String {
         match self.effect {
             Some(_) => format!("{self} keeps failing: {why}"),
+            None if hides_keys_of(self.to.parts().0) => {
+                // The receiver's own words follow a colon, or stand in quotes.
+                let why = why.split([':', '"']).next().unwrap_or_default();
+                format!("{self} does not arrive: {why}; the receiver's log says more")
+            }
             None => format!("{self} does not arrive: {why}"),
         }
     }
@@ -265,7 +271,7 @@ impl fmt::Display for UnsentMessage {
         }
         write!(f, "the message {number} for the method `{method}` of ")?;
         match self.to.parts() {
-            (name, "") => f.write_str(name),
+            (name, key) if key.is_empty() || hides_keys_of(name) => f.write_str(name),
             (name, key) => write!(f, "{name} {key:?}"),
         }
     }

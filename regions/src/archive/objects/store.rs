@@ -21,6 +21,7 @@ use quorate::host::erased;
 use super::keys::ArchiveKeyRing;
 use crate::archive::ArchiveError;
 use crate::config::{ArchiveConfig, Config};
+use crate::id::PlaceName;
 
 /// The size of the parts of a large object. S3 takes 10,000 of them.
 const PART_BYTES: usize = 8 << 20;
@@ -46,6 +47,7 @@ pub(crate) struct ArchiveStore {
     objects: Arc<dyn ObjectStore>,
     pub(in crate::archive) config: ArchiveConfig,
     pub(in crate::archive) keys: ArchiveKeyRing,
+    pub(in crate::archive) place: Option<PlaceName>,
 }
 
 /// An object while it is written. Readers see it only when it is finished.
@@ -57,11 +59,13 @@ pub(super) struct ObjectUpload {
 }
 
 impl ArchiveStore {
-    pub(crate) fn open(config: &Config) -> Result<Arc<Self>, String> {
-        let config = config
-            .archive()
-            .cloned()
-            .ok_or("the file has no section [archive]; add one with `url` and `key_file`")?;
+    /// Opens the archive of a confined place, or else the common one.
+    pub(crate) fn open(config: &Config, place: Option<&PlaceName>) -> Result<Arc<Self>, String> {
+        let found = config.archives().find(|it| it.0 == place);
+        let config = found.map(|it| it.1.clone()).ok_or_else(|| {
+            let section = place.map_or("archive".to_owned(), |it| format!("archives.{it}"));
+            format!("the file has no section [{section}]; add one with `url` and `key_file`")
+        })?;
         let keys = ArchiveKeyRing::read(&config.key_file)?;
         let objects = match config.url.split_once("://") {
             Some(("s3", place)) => bucket(place, &config),
@@ -77,7 +81,16 @@ impl ArchiveStore {
             objects,
             config,
             keys,
+            place: place.cloned(),
         }))
+    }
+
+    /// Names the place in a sentence about its archive.
+    pub(in crate::archive) fn about(&self, sentence: String) -> String {
+        match &self.place {
+            Some(place) => format!("for the place {place}, {sentence}"),
+            None => sentence,
+        }
     }
 
     /// Returns the names of the folders at the top.

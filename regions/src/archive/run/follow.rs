@@ -12,6 +12,7 @@ use super::{Archiver, REVIEW_EVERY};
 use crate::archive::arguments::RunArguments;
 use crate::archive::coverage::ClusterFacts;
 use crate::backup::client::arguments::Selection;
+use crate::backup::client::confined::confined_place;
 use crate::backup::client::holders::{AskedNode, ClusterData, Holders};
 use crate::backup::client::take::{self, names_with_data};
 use crate::backup::protocol::{BackupError, BackupRequest, NameKind};
@@ -171,10 +172,9 @@ pub(super) fn wanted_names(
     // A name that is to be left out need not exist.
     let selection = Selection::of_names(arguments.names.clone(), Vec::new());
     let skipped = Selection::of_names(Vec::new(), arguments.skip.clone());
-    all.retain(|it| !skipped.skips(it));
-    let chosen = arguments
-        .scope
-        .choose(&selection, &all, holders.config.node.region.as_str())?;
+    let place = arguments.place(&holders.config)?;
+    all.retain(|it| !skipped.skips(it) && confined_place(&holders.config, it) == place);
+    let chosen = arguments.scope.choose(&selection, &all, &holders.config)?;
     let kinds =
         chosen.into_iter().map(
             |name| match survey.kind(&name).or(known.get(&name).copied()) {

@@ -12,7 +12,7 @@ use crate::backup::protocol::PAUSE_MAX;
 pub(crate) struct Selection {
     /// Take only this name, such as carts or carts@eu; may be repeated
     #[arg(long = "name", value_name = "NAME")]
-    pub(super) names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// Take only this key, or the child with this id; may be repeated
     #[arg(
         long = "key",
@@ -28,7 +28,7 @@ pub(crate) struct Selection {
 
 #[derive(Args)]
 pub(crate) struct RegionalNames {
-    /// Take the names that are not regional
+    /// Take the names that are neither regional nor confined
     #[arg(long)]
     pub(super) global: bool,
     /// Take the actors of this place; may be repeated
@@ -59,6 +59,9 @@ pub(crate) struct BackupArguments {
     /// The most MiB a second, which spares the calls; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 12)]
     pub(super) max_rate: u32,
+    /// Let the data of confined places leave their regions
+    #[arg(long)]
+    pub(crate) leave_confinement: bool,
 }
 
 #[derive(Args)]
@@ -102,6 +105,9 @@ pub(crate) struct RestoreArguments {
     /// Also restore values that the program of the nodes cannot read
     #[arg(long)]
     pub(super) force: bool,
+    /// Let the data of confined places leave their regions
+    #[arg(long)]
+    pub(crate) leave_confinement: bool,
     /// Check everything, count what would be replaced and deleted, and write nothing
     #[arg(long)]
     pub(super) dry_run: bool,

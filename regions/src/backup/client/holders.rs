@@ -12,7 +12,9 @@ use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::admin::{INSPECTOR, Inspector};
-use crate::backup::protocol::{BackupError, BackupRequest, NameKind, NodeData, Part, SILENCE_MAX};
+use crate::backup::protocol::{
+    BackupError, BackupRequest, CommandOrigin, NameKind, NodeData, Part, SILENCE_MAX,
+};
 use crate::format::FormatVersion;
 use crate::lease::RegionSet;
 use crate::node::no_inspector;
@@ -39,7 +41,7 @@ const UNHELD_MAX: Duration = Duration::from_secs(80);
 pub(crate) struct Holders {
     client: Client,
     pub(crate) config: Config,
-    run: u64,
+    run: Arc<CommandRun>,
     known: Mutex<KnownHolders>,
     /// The start of the last survey. Locked during a survey.
     surveyed: tokio::sync::Mutex<Option<Instant>>,
@@ -71,7 +73,14 @@ pub(crate) struct AskedNode {
     /// The region and the name of the node.
     pub(crate) name: String,
     inspector: ActorRef<Inspector>,
-    run: u64,
+    run: Arc<CommandRun>,
+}
+
+struct CommandRun {
+    number: u64,
+    origin: CommandOrigin,
+    /// The names whose holders must learn the origin. Nodes of earlier releases have none.
+    confined: Vec<String>,
 }
 
 /// The failures of one piece of work since its last progress.
@@ -79,11 +88,19 @@ pub(crate) struct AskedNode {
 pub(super) struct Failures(Option<Instant>, u32);
 
 impl Holders {
-    pub(crate) fn new(client: Client, config: Config) -> Arc<Self> {
+    pub(crate) fn new(client: Client, config: Config, leaves_confinement: bool) -> Arc<Self> {
+        let run = Arc::new(CommandRun {
+            number: random::u64(),
+            origin: CommandOrigin {
+                region: config.node.region.to_string(),
+                leaves_confinement,
+            },
+            confined: config.confined().keys().cloned().collect(),
+        });
         let holders = Arc::new(Self {
             client,
             config,
-            run: random::u64(),
+            run,
             known: Mutex::default(),
             surveyed: tokio::sync::Mutex::default(),
         });
@@ -273,7 +290,7 @@ impl Holders {
         let node = AskedNode {
             name,
             inspector,
-            run: self.run,
+            run: Arc::clone(&self.run),
         };
         let request = BackupRequest::Survey(self.known.lock().wanted.clone());
         let data = node.ask(&request).await?;
@@ -322,11 +339,17 @@ impl AskedNode {
         request: &BackupRequest,
     ) -> Result<T, BackupError> {
         let name = &self.name;
-        let request = format::encode(FormatVersion::PAGES, request)
-            .map_err(|it| BackupError::Refused(it.to_string()))?;
+        let encode = |request: &BackupRequest| {
+            format::encode(FormatVersion::PAGES, request)
+                .map_err(|it| BackupError::Refused(it.to_string()))
+        };
+        let mut encoded = encode(request)?;
+        if self.run.confined.iter().any(|it| request.reads(it)) {
+            encoded = encode(&BackupRequest::From(self.run.origin.clone(), encoded))?;
+        }
         let answer = self
             .inspector
-            .backup(self.run, request)
+            .backup(self.run.number, encoded)
             .timeout(REQUEST_TIMEOUT)
             .await;
         let answer = answer.map_err(|error| match error {

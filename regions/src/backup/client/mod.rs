@@ -1,7 +1,7 @@
 //! The steps of the commands `backup`, `verify`, `export` and `restore`.
 //!
 //! - `arguments`: their command lines; `selection` applies those to names, and `past_time` reads
-//!   their times.
+//!   their times. `confined` keeps the names of confined places in their regions.
 //! - `holders`: finds the node that holds each lease, and asks it.
 //! - `take`: reads all parts into a file; `moment` pauses the cluster for `--exact`.
 //! - `contents`: counts what a file has, for `verify` and `restore`; `export` prints it.
@@ -9,6 +9,7 @@
 //! - `index`: finds the chosen actors in a file; `transfer` sends them to their holders.
 
 pub(crate) mod arguments;
+pub(crate) mod confined;
 pub(crate) mod contents;
 pub(crate) mod export;
 pub(crate) mod holders;

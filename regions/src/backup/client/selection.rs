@@ -5,7 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::arguments::{RegionalNames, RestoreArguments, Selection};
-use crate::id::short;
+use crate::config::Config;
+use crate::id::{PlaceName, short};
 
 impl Selection {
     pub(crate) fn of_names(names: Vec<String>, skip: Vec<String>) -> Self {
@@ -26,11 +27,12 @@ impl Selection {
         for typed in self.names.iter().chain(&self.skip) {
             matching(typed, &all, owner)?;
         }
-        all.retain(|name| {
-            (self.names.is_empty() || self.names.iter().any(|it| means(it, name)))
-                && !self.skips(name)
-        });
+        all.retain(|name| self.takes(name));
         Ok(all)
+    }
+
+    pub(crate) fn takes(&self, name: &str) -> bool {
+        (self.names.is_empty() || self.names.iter().any(|it| means(it, name))) && !self.skips(name)
     }
 
     pub(crate) fn skips(&self, name: &str) -> bool {
@@ -43,13 +45,25 @@ impl Selection {
 }
 
 impl RegionalNames {
-    /// Returns the names of a backup whose command runs in `own_region` (B3).
+    /// Returns the confined places that these options name, and `None` if they name anything else.
+    pub(crate) fn archives<'a>(&self, config: &'a Config) -> BTreeSet<Option<&'a PlaceName>> {
+        let confined = || config.confined().values().map(|it| &it.place);
+        let places = self
+            .places
+            .iter()
+            .map(|place| confined().find(|it| it.as_str() == place));
+        let has_others = self.global || self.all_regions || !self.regions.is_empty();
+        places.chain(has_others.then_some(None)).collect()
+    }
+
+    /// Returns the names of a backup whose command has this file (B3).
     pub(crate) fn choose(
         &self,
         selection: &Selection,
         all: &BTreeSet<String>,
-        own_region: &str,
+        config: &Config,
     ) -> Result<BTreeSet<String>, String> {
+        let own_region = config.node.region.as_str();
         let mut names = selection.choose(all, "the cluster")?;
         if let Some(unknown) = self
             .places
@@ -69,7 +83,7 @@ impl RegionalNames {
         };
         if self.global || !self.places.is_empty() || !self.regions.is_empty() {
             names.retain(|it| {
-                (self.global && region_of(it).is_none())
+                (self.global && region_of(it).is_none() && !config.confined().contains_key(it))
                     || is_among(&self.places, place_of(it))
                     || is_among(&self.regions, region_of(it))
             });
@@ -178,7 +192,7 @@ fn matching<'a>(
 }
 
 /// Returns whether an operator's word stands for a full name. One without a place stands for all.
-fn means(typed: &str, name: &str) -> bool {
+pub(super) fn means(typed: &str, name: &str) -> bool {
     let bare = bare(name);
     typed == name
         || typed == bare
@@ -188,7 +202,7 @@ fn means(typed: &str, name: &str) -> bool {
 }
 
 /// Returns a name without its scope and its place.
-fn bare(name: &str) -> &str {
+pub(super) fn bare(name: &str) -> &str {
     short(name).split('@').next().unwrap_or_default()
 }
 

@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::PROGRESS_EVERY;
 use super::arguments::BackupArguments;
+use super::confined::check_is_within;
 use super::holders::{ClusterData, Failures, Holders};
 use super::moment::{self, PausePlan};
 use crate::Config;
@@ -73,11 +74,12 @@ pub(crate) async fn backup(
         return Err(format!("the cluster has no region {unknown:?}"));
     }
     let all = names_with_data(&holders.config, &survey, &regions);
-    let chosen = arguments.scope.choose(
-        &arguments.selection,
-        &all,
-        holders.config.node.region.as_str(),
-    )?;
+    let chosen = arguments
+        .scope
+        .choose(&arguments.selection, &all, &holders.config)?;
+    if !arguments.leave_confinement {
+        check_is_within(&holders.config, &chosen)?;
+    }
     let mut names = BTreeMap::new();
     for name in &chosen {
         let kind = survey.kind(name).ok_or_else(|| unserved(name, &survey))?;
@@ -114,6 +116,14 @@ pub(crate) async fn backup(
             "warning: no node of {region} has answered, so the backup has no regional name of it"
         ));
     }
+    for (name, it) in holders.config.confined() {
+        if arguments.scope.global && arguments.selection.takes(name) && !chosen.contains(name) {
+            let place = &it.place;
+            printer.line(format_args!(
+                "{name} is confined and left out; --place {place} takes it"
+            ));
+        }
+    }
     printer.good(format_args!("the backup is complete: {summary}"));
     Ok(if header.keys.is_empty() {
         chosen
@@ -144,7 +154,9 @@ pub(crate) fn header(
         exact: false,
         names,
         keys,
+        confined: BTreeMap::new(),
     }
+    .with_confinements(config)
 }
 
 /// Writes the header of a backup, and the actors that it describes.

@@ -15,10 +15,13 @@ use ring::digest::Context;
 use serde::{Deserialize, Serialize};
 
 use crate::backup::protocol::{BackupItem, NameKind, SavedActor, SavedEntry};
+use crate::config::{Config, Confinement};
 use crate::lease::State;
 use crate::records::WallTime;
 
 pub(crate) const VERSION: u32 = 1;
+/// The version of a backup with a confined place. Earlier releases would restore that anywhere.
+pub(crate) const CONFINED_VERSION: u32 = 2;
 
 /// The bytes with which each version begins.
 pub(crate) const MAGIC: &[u8] = br#"{"quorate_backup":"#;
@@ -39,6 +42,21 @@ pub(crate) struct FileHeader {
     pub(crate) names: BTreeMap<String, NameKind>,
     /// The keys to which the backup was limited, if there are any.
     pub(crate) keys: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) confined: BTreeMap<String, Confinement>,
+}
+
+impl FileHeader {
+    /// Notes which of its names a configuration confines.
+    pub(crate) fn with_confinements(mut self, config: &Config) -> Self {
+        for (name, it) in config.confined() {
+            if self.names.contains_key(name) {
+                self.confined.insert(name.clone(), it.confinement.clone());
+                self.quorate_backup = CONFINED_VERSION;
+            }
+        }
+        self
+    }
 }
 
 /// A line between the header and the checksum.

@@ -11,7 +11,9 @@ use quorate::host::EntryReader;
 use ring::digest::{Context, SHA256};
 
 use super::is_standard;
-use super::lines::{Counts, FileHeader, LINE_BYTES_MAX, Line, MAGIC, VERSION, checksum_line};
+use super::lines::{
+    CONFINED_VERSION, Counts, FileHeader, LINE_BYTES_MAX, Line, MAGIC, VERSION, checksum_line,
+};
 use crate::backup::protocol::{BackupItem, NameKind, Part};
 use crate::lease::STATE_BYTES_MAX;
 use crate::persistence::stored;
@@ -85,7 +87,8 @@ impl<R: Read> BackupReader<R> {
             .to_owned());
         };
         first?;
-        if !rest.starts_with(format!("{VERSION},").as_bytes()) {
+        let has = |version| rest.starts_with(format!("{version},").as_bytes());
+        if !has(VERSION) && !has(CONFINED_VERSION) {
             return Err(
                 "the backup is of a later release of Quorate, or its first line is damaged"
                     .to_owned(),

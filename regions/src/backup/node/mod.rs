@@ -25,10 +25,10 @@ use tokio::sync::Semaphore;
 use self::pause::OpenPause;
 use self::runs::CommandRuns;
 use super::protocol::{
-    BackupError, BackupRequest, NameKind, NodeData, Part, ServedName, WriteReport,
+    BackupError, BackupRequest, CommandOrigin, NameKind, NodeData, Part, ServedName, WriteReport,
 };
 use crate::access::{AuditEntry, AuditResult, Principal};
-use crate::config::Config;
+use crate::config::{Config, ConfinedNames};
 use crate::format;
 use crate::format::FormatVersion;
 use crate::hosting::{HeldData, KEPT_BYTES_MAX, SingletonHost};
@@ -46,6 +46,7 @@ const LAST_BACKUP: &str = "quorate_backup_timestamp_seconds";
 pub(crate) struct NodeBackups {
     names: BTreeMap<String, HostedParts>,
     allows_restore: bool,
+    confined: ConfinedNames,
     /// The bytes that snapshots may still keep.
     room: Arc<Semaphore>,
     runs: CommandRuns,
@@ -96,6 +97,7 @@ impl NodeBackups {
         Self {
             names,
             allows_restore: config.allows_restore(),
+            confined: config.confined().clone(),
             room: Arc::new(Semaphore::new(KEPT_BYTES_MAX)),
             runs: CommandRuns::default(),
             pause: Mutex::default(),
@@ -189,7 +191,12 @@ impl NodeBackups {
             BackupError::Refused("the node has an earlier release than this command".to_owned())
         };
         let answer = async {
-            let request: BackupRequest = format::decode(request).map_err(unknown)?.1;
+            let (origin, request) = match format::decode(request).map_err(unknown)?.1 {
+                BackupRequest::From(origin, inner) => {
+                    (Some(origin), format::decode(&inner).map_err(unknown)?.1)
+                }
+                request => (None, request),
+            };
             let entry = match request.audited() {
                 Some((right, action)) => AuditEntry::begin(principal, right, || action),
                 None => Ok(AuditEntry::default()),
@@ -199,7 +206,10 @@ impl NodeBackups {
                 request,
                 BackupRequest::Write(..) | BackupRequest::HeldWrite(..)
             );
-            let answer = self.try_answer(node, run, request).await;
+            let answer = match self.check_origin(origin.as_ref(), &request) {
+                Ok(()) => self.try_answer(node, run, request).await,
+                Err(why) => Err(BackupError::Refused(why)),
+            };
             entry.end(match &answer {
                 Ok(report) if is_write && has_failed_key(report) => AuditResult::Failed,
                 answer => AuditResult::of(answer),
@@ -214,6 +224,24 @@ impl NodeBackups {
         refusal(&BackupError::Transient(why))
     }
 
+    /// Refuses to give a confined place to a command that is not known to run in its regions (J5).
+    fn check_origin(
+        &self,
+        origin: Option<&CommandOrigin>,
+        request: &BackupRequest,
+    ) -> Result<(), String> {
+        for (name, it) in self.confined.iter().filter(|it| request.reads(it.0)) {
+            let confinement = &it.confinement;
+            if !origin.is_some_and(|it| it.leaves_confinement || confinement.allows(&it.region)) {
+                return Err(format!(
+                    "{name} is confined to {confinement}; add --skip {name}, and take it there, \
+                     with the file of a node and a command of the nodes' release"
+                ));
+            }
+        }
+        Ok(())
+    }
+
     async fn try_answer(
         &self,
         node: &dyn OwnRegion,
@@ -223,6 +251,7 @@ impl NodeBackups {
         self.runs.keep_alive(run);
         match request {
             BackupRequest::Survey(wanted) => encoded(self.survey(node, &wanted)),
+            BackupRequest::From(..) => Err(BackupError::Refused("it has two origins".to_owned())),
             BackupRequest::KeepAlive => encoded(Ok(())),
             BackupRequest::End(time, names) => {
                 self.runs.end(run);

@@ -178,7 +178,11 @@ impl Pause {
 impl Part {
     /// Describes an actor that keeps this part from its rest.
     pub(super) fn busy_actor(&self, data: &HeldData) -> String {
-        match data.actors.busy_key() {
+        match data
+            .actors
+            .busy_key()
+            .filter(|_| !quorate::host::hides_keys_of(&self.name))
+        {
             Some(key) => format!("the key {key:?} of {}", self.name),
             None => self.name.clone(),
         }

@@ -153,7 +153,7 @@ impl DatabaseCheck {
         let section = format!("a section [{}]", store.section());
         item.refuse(conflict(
             format!("there is no database \"{store}\""),
-            Vec::from_iter(known.chain([section])).join(" or "),
+            known.chain([section]).collect::<Vec<_>>().join(" or "),
         ))
     }
 
@@ -184,10 +184,7 @@ impl DatabaseCheck {
             let Some((place, section)) = place.zip(section) else {
                 continue;
             };
-            if root.get("archive", "").is_none() {
-                let without = "[archive]";
-                section.report(ProblemKind::Unused { without });
-            } else if !missing.remove(&place) {
+            if !missing.remove(&place) {
                 section.report(conflict(
                     format!("no name has a confined place {place}"),
                     "`regions` in the databases of that place",
@@ -196,9 +193,10 @@ impl DatabaseCheck {
                 self.settings.archives.insert(place, archive);
             }
         }
-        for place in missing.iter().filter(|_| common.is_some()) {
+        let has_archive = common.is_some() || !self.settings.archives.is_empty();
+        for place in missing.iter().filter(|_| has_archive) {
             root.section("archive").report(conflict(
-                format!("the place {place} is confined, so this archive may not have its data"),
+                format!("the place {place} is confined, so no other archive may have its data"),
                 format!("also [archives.{place}], with a `url` and a `key_file` of its own"),
             ));
         }
@@ -206,8 +204,6 @@ impl DatabaseCheck {
 
     fn archive(&self, section: &Section, common: Option<&ArchiveConfig>) -> Option<ArchiveConfig> {
         let keys = ArchiveKeys::of(section);
-        let why = "a node has one journal for all archives";
-        (keys.journal_mib).report(conflict(why, "this key in [archive]"));
         let url = section.required("url", r#"url = "s3://shop-archive-eu/prod""#);
         url.and(section.required("key_file", r#"key_file = "/etc/shop/eu-key""#))?;
         let own = keys.read()?;

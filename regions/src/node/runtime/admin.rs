@@ -90,7 +90,7 @@ impl Admin {
             let why = "[admin] needs the feature `admin` of quorate-regions; add it to the program, or remove the section";
             return Err(JoinError::Config(why));
         }
-        if config.archive().is_some() {
+        if config.archives().next().is_some() {
             let why = "[archive] needs the feature `admin` of quorate-regions; add it to the program, or remove the section";
             return Err(JoinError::Config(why));
         }

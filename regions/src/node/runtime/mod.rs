@@ -280,7 +280,7 @@ impl NodeRuntime {
             process,
             dead_process,
             starts,
-            journal: (config.archive()).map(|it| NodeJournal::new(it, tick, clock.clone())),
+            journal: NodeJournal::new(config, tick, clock.clone()),
             clock,
             lease,
             own_node,

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::{Confinement, StoreName};
 use crate::format::{self, DecodeError, FormatVersion};
-use crate::hosting::{HoldForm, SplitState};
+use crate::hosting::{HoldForm, Shapes, SplitState};
 use crate::persistence::StoreIdentity;
 use crate::records::MARKER_SHAPE;
 
@@ -86,6 +86,12 @@ impl Marker {
             _ => self.source(),
         };
         left.into_iter().chain([&self.store])
+    }
+
+    /// Adds the capabilities that a node needs to run the shard.
+    pub(crate) fn add_needs(&self, shapes: Shapes) -> Shapes {
+        let shapes = shapes.with_needed(&self.store, self.source());
+        shapes.with_confinement(self.confinement.is_confined())
     }
 
     /// Returns whether the marker needs format 6.

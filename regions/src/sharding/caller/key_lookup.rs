@@ -152,10 +152,11 @@ impl KeyLookup {
             }
             Ok(Opened::Moving) | Err(_) => return None,
         };
+        let is_shown = !quorate::host::hides_keys_of(self.name);
         tracing::debug!(
             name = self.name,
-            key = self.key,
-            reason = failed,
+            key = is_shown.then_some(&*self.key),
+            reason = is_shown.then_some(&*failed),
             "an actor could not be reached by its key"
         );
         Some(Err(ExitReason::error(failed)))

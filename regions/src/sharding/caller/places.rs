@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use quorate::host::{Mutex, RefName};
+use quorate::host::{Mutex, RefName, hide_keys_of, hides_keys_of};
 
 use crate::config::{Config, SingletonScope};
 use crate::id::{NameError, PlaceName, RegionName, ResourceId, ResourceName, Scope, ShardName};
@@ -31,6 +31,7 @@ pub(crate) struct PlacedName {
     pub(crate) place: Option<(PlaceName, Vec<RegionName>)>,
     pub(crate) scope: Scope,
     pub(crate) refs: RefNames,
+    pub(crate) is_confined: bool,
 }
 
 impl PlacedName {
@@ -54,12 +55,17 @@ impl PlacedName {
             None => name,
         };
         let refs = RefNames::new(config, &scope, label);
+        let is_confined = config.confined().contains_key(&format!("{scope}/{label}"));
+        if is_confined {
+            hide_keys_of(label);
+        }
         Self {
             name,
             label,
             place,
             scope,
             refs,
+            is_confined,
         }
     }
 
@@ -73,11 +79,6 @@ impl PlacedName {
     pub(crate) fn place_name(&self) -> Option<&PlaceName> {
         let place = self.place.as_ref().map(|(place, _)| place);
         place.or(self.scope.region())
-    }
-
-    pub(crate) fn is_confined(&self, config: &Config) -> bool {
-        let full_name = format!("{}/{}", self.scope, self.label);
-        config.confined().contains_key(&full_name)
     }
 
     /// Returns the resource of a singleton with this name.
@@ -171,7 +172,7 @@ impl<T: Clone> Places<T> {
     /// Returns the value of a place that was [found](Self::find), or the value without a place.
     pub(crate) fn get(&self, place: Option<usize>) -> Result<&T, String> {
         if place.is_none() && self.scope == SingletonScope::Regional {
-            self.check_user_is_regional();
+            self.check_user_is_regional()?;
         }
         let placed = place.map(|index| &self.placed[index].1);
         placed.or(self.unplaced.as_ref()).ok_or_else(|| {
@@ -180,17 +181,29 @@ impl<T: Clone> Places<T> {
         })
     }
 
-    /// Warns once if a global actor leaves the region of this regional name to chance.
-    fn check_user_is_regional(&self) {
-        RefName::of_running(|sender| {
-            if RefNames::region_in(sender).is_none() && !self.has_warned.swap(true, Relaxed) {
+    /// Warns once if a global actor leaves the region of this regional name to chance. If the name
+    /// is confined, that is an error, because the data could come to rest in the wrong region.
+    fn check_user_is_regional(&self) -> Result<(), String> {
+        let checked = RefName::of_running(|sender| {
+            if RefNames::region_in(sender).is_some() {
+                return Ok(());
+            }
+            if hides_keys_of(self.name) {
+                return Err(format!(
+                    "{} is confined, so a global actor must name its region with `at` or `send_to_at`",
+                    self.name
+                ));
+            }
+            if !self.has_warned.swap(true, Relaxed) {
                 tracing::warn!(
                     sender,
                     name = self.name,
                     "a global actor uses a regional name without naming a region, so it reaches another actor when it moves; use `at`, `singleton_at` or `send_to_at`"
                 );
             }
+            Ok(())
         });
+        checked.unwrap_or(Ok(()))
     }
 
     /// Returns the value of a regional singleton in one region.

@@ -276,6 +276,8 @@ fn log_lost_nodes<A: Actor>(to: &RawRef<A>, method: &str, request: &str, lost_no
         return;
     };
     let (name, key) = target.name.get().map(RefName::parts).unzip();
+    let is_shown = !name.is_some_and(crate::header::confined::hides_keys_of);
+    let (key, request) = (key.filter(|_| is_shown), is_shown.then_some(request));
     tracing::warn!(
         last_10s,
         name,

@@ -14,6 +14,7 @@ use crate::backup::client::take;
 use crate::backup::format::is_standard;
 use crate::backup::format::lines::FileHeader;
 use crate::backup::format::reader::from_start;
+use crate::config::Config;
 use crate::lease::RegionSet;
 use crate::terminal::Printer;
 
@@ -60,9 +61,9 @@ impl RestorePlan {
         }
         let (header, keys) = (from_start(file)?.header, arguments.selection.key_set());
         // A damaged header must be reported as such, and not as a wrong name.
-        let chosen = arguments
-            .selection
-            .choose(header.names.keys(), "the backup");
+        let confined = holders.config.confined().keys();
+        let skipped = confined.filter(|it| arguments.selection.skips(it));
+        let chosen = (arguments.selection).choose(header.names.keys().chain(skipped), "the backup");
         let (mut missing, reminders) = (keys.clone(), ReminderFilter::of(&arguments));
         let lists_keys = arguments.replace;
         let index = FileIndex::of(file, &reminders, lists_keys, |name, key| {
@@ -131,6 +132,8 @@ impl RestorePlan {
             receivers,
         };
         plan.check_nodes(&survey)?;
+        plan.check_confinement(&holders.config)?;
+        plan.check_places(&holders.config, &served, &namesakes)?;
         plan.check_epochs(printer)?;
         plan.check_pending_work(&survey)?;
         plan.check_present(holders, &namesakes, missing).await?;
@@ -206,6 +209,52 @@ impl RestorePlan {
             );
         }
         Ok(())
+    }
+
+    /// Refuses to restore a confined place where it may rest in further regions (J2).
+    fn check_confinement(&self, config: &Config) -> Result<(), String> {
+        for (source, target) in self
+            .targets
+            .iter()
+            .filter(|_| !self.arguments.leave_confinement)
+        {
+            let new = config
+                .confined()
+                .get(target)
+                .map(|it| it.confinement.clone())
+                .unwrap_or_default();
+            if let Some(old) = self
+                .header
+                .confined
+                .get(source)
+                .filter(|it| !it.covers(&new))
+            {
+                return Err(format!(
+                    "{source} is confined to {old} in the backup, and {target} is for {new} here; correct the configuration, or allow that with --leave-confinement"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses `--all` if a confined place is missing, or all that lies outside of them (J5).
+    fn check_places(
+        &self,
+        config: &Config,
+        served: &BTreeSet<String>,
+        restored: &BTreeMap<String, String>,
+    ) -> Result<(), String> {
+        let place = |name: &String| config.confined().get(name).map(|it| &it.place);
+        let has_choice = !self.arguments.all || self.arguments.unsent.is_some();
+        match served
+            .iter()
+            .find(|it| !restored.values().any(|other| place(other) == place(it)))
+        {
+            Some(name) if !has_choice && !config.confined().is_empty() => Err(format!(
+                "this restore lacks {name}, so the durable messages between that and the restored names may be lost or handled twice, unless you restore it to the same moment. Restore all archives together with --at, or add --unsent run or --unsent drop."
+            )),
+            _ => Ok(()),
+        }
     }
 
     fn check_epochs(&self, printer: &mut Printer<'_>) -> Result<(), String> {

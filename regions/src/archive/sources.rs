@@ -1,0 +1,110 @@
+//! The archives that a moment is read from: the common one, and one for each confined place (J5).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::catalog::Catalog;
+use super::moment::{ChosenMoment, WantedMoment};
+use super::{ArchiveError, ArchiveStore};
+use crate::backup::client::arguments::Selection;
+use crate::backup::client::confined::{check_is_within, confined_place};
+use crate::config::Config;
+use crate::records::WallTime;
+
+/// One archive's part of a moment.
+pub(super) struct MomentSource {
+    pub(super) store: Arc<ArchiveStore>,
+    pub(super) catalog: Catalog,
+    pub(super) moment: ChosenMoment,
+    pub(super) has_other_histories: bool,
+    /// The bases that cannot be read, and whose parts have an earlier one for this moment.
+    pub(super) passed_over: BTreeSet<String>,
+}
+
+/// Opens the archives that have the selected names.
+pub(super) fn open_needed(
+    config: &Config,
+    selection: &Selection,
+    leaves_confinement: bool,
+) -> Result<Vec<Arc<ArchiveStore>>, String> {
+    let confined = config.confined().keys().filter(|it| selection.takes(it));
+    let confined: BTreeSet<_> = confined.cloned().collect();
+    if !leaves_confinement {
+        check_is_within(config, &confined)?;
+    }
+    let mut places: BTreeSet<_> = confined
+        .iter()
+        .map(|it| confined_place(config, it))
+        .collect();
+    let typed = &selection.names;
+    let has_others =
+        typed.is_empty() || typed.iter().any(|it| confined_place(config, it).is_none());
+    if places.is_empty() || (has_others && config.archive().is_some()) {
+        places.insert(None);
+    }
+    places
+        .into_iter()
+        .map(|it| ArchiveStore::open(config, it))
+        .collect()
+}
+
+/// Finds the newest moment up to the wanted one that all of these archives have.
+pub(super) async fn common_moment(
+    config: &Config,
+    stores: Vec<Arc<ArchiveStore>>,
+    mut wanted: WantedMoment<'_>,
+) -> Result<Vec<MomentSource>, ArchiveError> {
+    let mut archives = Vec::new();
+    for store in stores {
+        archives.push((Catalog::load_all(&store, WallTime(0)).await?, store));
+    }
+    let catalogs = archives.iter().flat_map(|it| &it.0);
+    let known = catalogs.flat_map(|it| it.coverage.names.keys());
+    let names = (wanted.selection).choose(known.chain(config.confined().keys()), "the archive");
+    let own = |store: &ArchiveStore| {
+        let mut names = names.clone()?;
+        names.retain(|it| confined_place(config, it) == store.place.as_ref());
+        Ok(names)
+    };
+    // A word for all places of a name may stand for confined ones only.
+    if archives.len() > 1 && !archives[0].0.is_empty() && own(&archives[0].1)?.is_empty() {
+        archives.remove(0);
+    }
+    let mut remark = None;
+    let moments = loop {
+        let mut moments = Vec::new();
+        for (catalogs, store) in &archives {
+            let of_store = |why| store.about(why);
+            let mut moment = wanted.choose(catalogs, own(store)).map_err(of_store)?;
+            moment.remark = moment.remark.map(of_store);
+            moments.push(moment);
+        }
+        let earliest = moments
+            .iter()
+            .min_by_key(|it| it.tick)
+            .unwrap_or(&moments[0]);
+        (wanted.tick_max, remark) = (earliest.tick, remark.or(earliest.remark.clone()));
+        if moments
+            .iter()
+            .any(|it| it.header.groups.is_disjoint(&earliest.header.groups))
+        {
+            let why =
+                "the archives have different clusters at that time; see `quorate archive verify`";
+            return Err(why.to_owned().into());
+        }
+        if moments.iter().all(|it| it.tick == wanted.tick_max) {
+            break moments;
+        }
+    };
+    let source = |((catalogs, store), moment): ((Vec<Catalog>, _), ChosenMoment)| MomentSource {
+        store,
+        has_other_histories: catalogs.len() > 1,
+        catalog: (catalogs.into_iter().find(|it| it.history == moment.history)).unwrap_or_default(),
+        moment: ChosenMoment {
+            remark: remark.take(),
+            ..moment
+        },
+        passed_over: BTreeSet::new(),
+    };
+    Ok(archives.into_iter().zip(moments).map(source).collect())
+}
