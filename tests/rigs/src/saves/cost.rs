@@ -1,6 +1,7 @@
 //! Callers that each wait for their last call, and the cost of their saves for the servers.
 
 use std::fs;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -24,6 +25,8 @@ pub(super) enum Servers {
     Processes(Vec<i32>),
     /// All processes of this name, and their children that have ended.
     Named(&'static str),
+    /// The same for the processes with this working directory.
+    In(PathBuf),
 }
 
 /// The costs of a save for some servers.
@@ -96,17 +99,15 @@ impl Servers {
     }
 
     /// Returns the microseconds of processor time so far, and the bytes written to disk.
-    fn usage(&self) -> [f64; 2] {
+    pub(super) fn usage(&self) -> [f64; 2] {
         let read =
             |pid: &i32, file| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
         let pids = match self {
             Self::Processes(pids) => pids.clone(),
-            Self::Named(name) => {
-                let all = fs::read_dir("/proc").into_iter().flatten().flatten();
-                let all = all.filter_map(|it| it.file_name().to_str()?.parse().ok());
-                all.filter(|pid| read(pid, "comm").trim() == *name)
-                    .collect()
-            }
+            Self::Named(name) => processes(|pid| read(pid, "comm").trim() == *name),
+            Self::In(folder) => processes(|pid| {
+                fs::read_link(format!("/proc/{pid}/cwd")).is_ok_and(|it| it == *folder)
+            }),
         };
         let sum = |text: Option<(&str, &str)>, skipped, count| {
             let words = text
@@ -124,6 +125,12 @@ impl Servers {
             pids.iter().map(bytes).sum(),
         ]
     }
+}
+
+fn processes(is_wanted: impl Fn(&i32) -> bool) -> Vec<i32> {
+    let all = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let all = all.filter_map(|it| it.file_name().to_str()?.parse().ok());
+    all.filter(is_wanted).collect()
 }
 
 fn column(callers: u64) -> String {

@@ -3,6 +3,7 @@
 //! - `cluster`, `node`: the processes, and the carts that they run.
 //! - `cost`: the callers, and the processor time and disk bytes of the servers meanwhile.
 //! - `peers`: the same saves in etcd, and as plain upserts in PostgreSQL.
+//! - `databases`: the same saves in one database, and in three.
 //! - `crawl`, `flood`: more keys than fit into memory, and more calls than can be answered.
 //! - `forms`: the same save by hand, pipelined and autosaved.
 //! - `index`: the fill of an index, and its pages.
@@ -15,6 +16,7 @@ mod archive;
 mod cluster;
 mod cost;
 mod crawl;
+mod databases;
 mod flood;
 mod forms;
 mod index;
@@ -39,6 +41,7 @@ const USAGE: &str = "usage: saves MODE
   nodes                    three voters alone, and with six further nodes of each kind
   forms                    the same save by hand, pipelined and autosaved
   postgres DATABASE_URL    one node on an empty database of this machine, beside pgbench
+  databases DIR DIR DIR    one database beside three, whose data and sockets are in these folders
   crawl KEYS [MIB]         reads each key once, on a node with at most so much memory
   index KEYS               adds an index to so many keys, and reads pages
   workflows                many short workflows on one node, and some long ones
@@ -92,6 +95,7 @@ async fn drive(arguments: &[&str]) -> Outcome {
         ["archive-cost", weed] => archive::cost(dir, weed).await,
         ["archive-scale", weed, keys] => archive::scale(dir, weed, keys.parse()?).await,
         ["postgres", url] => beside_pgbench(dir, url).await,
+        ["databases", a, b, c] => databases::run(dir, [a, b, c]).await,
         ["crawl", keys] => crawl::run(dir, keys.parse()?, None).await,
         ["crawl", keys, mib] => crawl::run(dir, keys.parse()?, Some(mib.parse()?)).await,
         ["index", keys] => index::run(dir, keys.parse()?).await,
