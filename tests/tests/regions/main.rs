@@ -15,6 +15,8 @@ pub mod backup;
 #[path = "../../released/backup_1/mod.rs"]
 pub mod backup_1;
 pub mod cluster;
+#[cfg(feature = "slow")]
+pub mod databases;
 pub mod disks;
 pub mod formation;
 pub mod joining;

@@ -7,6 +7,7 @@ use quorate_regions::config::{
     SingletonScope, Timings, TlsConfig,
 };
 
+mod databases;
 mod environment;
 mod lost_group;
 mod networks;

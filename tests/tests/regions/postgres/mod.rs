@@ -3,6 +3,8 @@
 #[cfg(feature = "slow")]
 mod certificates;
 #[cfg(feature = "slow")]
+mod databases;
+#[cfg(feature = "slow")]
 mod effects;
 #[cfg(feature = "slow")]
 mod failing_methods;

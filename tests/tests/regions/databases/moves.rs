@@ -1,0 +1,233 @@
+//! The shards of one name in several databases (P1 to P4).
+
+use std::cell::Cell;
+
+use futures_util::future::join_all;
+use quorate::host::plant;
+use quorate::testing::{Simulation, random_below};
+use quorate_regions::config::ConfigBuilder;
+use quorate_regions::mutations::Mutation;
+use quorate_regions::prelude::*;
+use quorate_regions::testing::{Faults, TestCluster};
+use tokio::time::sleep;
+
+use super::clinic::{Books, Gate};
+use super::{
+    Outcome, REGIONS, SECOND, assert_refused, edit_files, quorate, restart_all, simulate,
+    status_with,
+};
+
+const ALL: [&str; 3] = ["a", "b", "c"];
+const LIST: &str = "singletons.patients.databases";
+
+fn with_sections(config: ConfigBuilder) -> ConfigBuilder {
+    let add = |config: ConfigBuilder, name| config.set(&format!("databases.{name}.url_file"), name);
+    ALL.into_iter().fold(config, add)
+}
+
+async fn start(regions: &[(&str, usize)], listed: &[&str]) -> Outcome<(TestCluster, Books)> {
+    let configure = |it| {
+        with_sections(it)
+            .set(LIST, listed.to_vec())
+            .set("timings.lease_max", "3s")
+    };
+    let cluster = TestCluster::start_with(regions, configure, Gate::default().program()).await?;
+    cluster.settle().await?;
+    let books = Books::new(None, "w", 24);
+    books.fill(cluster.any_node().await, 3).await?;
+    Ok((cluster, books))
+}
+
+async fn form_anew(cluster: &TestCluster, listed: &[&str]) -> Outcome {
+    for node in cluster.nodes() {
+        node.lose_disk().await;
+    }
+    for name in ALL {
+        cluster.release_database(name);
+    }
+    edit_files(cluster, LIST, &format!("{LIST} = {listed:?}"))?;
+    restart_all(cluster).await
+}
+
+fn one_of<T: Copy>(items: &[T]) -> T {
+    items[random_below(items.len() as u64) as usize]
+}
+
+async fn pause(seconds_max: u64) {
+    sleep(Duration::from_millis(random_below(seconds_max * 1_000))).await;
+}
+
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn sweep_of_moves_under_all_faults_loses_and_doubles_nothing() {
+    Simulation::new().seeds(2).run(async || {
+        let (cluster, books) = start(one_of(&[&REGIONS[..], &[("eu-a", 3)]]), &["a"]).await?;
+        let move_to = async |to: &str| {
+            let command = format!("move-records patients --to {to}");
+            quorate(cluster.any_node().await, &command).await
+        };
+        let visits = join_all((0..4).map(async |_| {
+            loop {
+                drop(tokio::time::timeout(5 * SECOND, books.visit(cluster.any_node().await)).await);
+                pause(1).await;
+            }
+        }));
+        let moves = async {
+            loop {
+                let to = one_of(&["a,b,c", "a,b,c", "b,c", "a", "c", "regions"]);
+                // The operator may change the plan before a move has ended.
+                drop(tokio::time::timeout(one_of(&[1, 10]) * SECOND, move_to(to)).await);
+                pause(2).await;
+            }
+        };
+        let outages = async {
+            for _ in 0..8 {
+                let name = one_of(&ALL);
+                pause(10).await;
+                cluster.stop_database(name);
+                pause(one_of(&[1, 8])).await;
+                cluster.start_database(name);
+            }
+        };
+        let faults = cluster.disturb(Faults::all());
+        tokio::select! {
+            _ = visits => {}
+            () = moves => {}
+            () = outages => {}
+        }
+        faults.end().await?;
+        move_to("b,c").await?;
+        assert_eq!(cluster.dump_database("a"), []);
+        if random_below(2) == 0 {
+            form_anew(&cluster, &["c", "a", "b"]).await?;
+        }
+        books.check(cluster.any_node().await).await
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_move_evens_the_shards_out_and_the_status_asks_for_the_new_list() {
+    simulate(async || {
+        let (cluster, books) = start(&REGIONS[..1], &["a"]).await?;
+        let node = cluster.any_node().await;
+        for (to, reason) in [
+            ("a,d", "no section [databases.d]"),
+            ("a,a", "a is listed twice"),
+            ("a,regions", "cannot share"),
+        ] {
+            assert_refused(node, &format!("move-records patients --to {to}"), reason).await;
+        }
+        let said = quorate(node, "move-records patients --to a,b,c").await?;
+        assert!(
+            said.contains(r#"["a", "b", "c"] into `databases`"#),
+            "{said}"
+        );
+        status_with(node, "a (22), b (21), c (21)").await;
+        status_with(
+            node,
+            "which `databases` of [singletons.patients] does not list",
+        )
+        .await;
+        form_anew(&cluster, &["a"]).await?;
+        status_with(node, "`databases` does not list it").await;
+        edit_files(&cluster, LIST, &format!("{LIST} = {ALL:?}"))?;
+        restart_all(&cluster).await?;
+        books.check(node).await?;
+        status_with(node, "All is well").await;
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_cluster_that_is_formed_anew_waits_for_a_silent_database() {
+    let scenario = async || {
+        let (cluster, books) = start(&REGIONS[..1], &ALL).await?;
+        cluster.stop_database("b");
+        form_anew(&cluster, &["b", "c", "a"]).await?;
+        sleep(10 * SECOND).await;
+        let status = quorate(cluster.any_node().await, "status").await;
+        cluster.start_database("b");
+        books.check(cluster.any_node().await).await?;
+        assert!(status.is_err_and(|it| it.contains("the database b is unavailable")));
+        Outcome::Ok(())
+    };
+    simulate(scenario);
+    let failure = Simulation::new()
+        .seeds(1)
+        .replays(0)
+        .find_failure(async || {
+            let _fault = plant(Some(Mutation::SkipsSilentDatabase));
+            scenario().await
+        });
+    assert!(failure.is_some_and(|it| it.reason().contains("is lost")));
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_cluster_that_is_formed_anew_refuses_a_shard_that_two_databases_have() {
+    simulate(async || {
+        let (cluster, _) = start(&REGIONS[..1], &["a"]).await?;
+        let node = cluster.any_node().await;
+        let has_begun = async {
+            while cluster.dump_database("b").is_empty() {
+                sleep(SECOND / 1_000).await;
+            }
+        };
+        tokio::select! {
+            moved = quorate(node, "move-records patients --to b") => panic!("{moved:?}"),
+            () = has_begun => form_anew(&cluster, &ALL).await?,
+        }
+        status_with(node, "the databases a and b both have records of the shard").await;
+        Ok(())
+    });
+}
+
+static COUNTERS: Name<Counter> = Name::new("counters");
+
+#[actor]
+struct Counter(#[autosaved] u32);
+
+#[actor]
+impl Counter {
+    pub fn add(&mut self) {
+        self.0 += 1;
+    }
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn calls_that_wait_for_a_lost_database_hold_no_other_shard_up() {
+    simulate(async || {
+        let configure = |it| with_sections(it).set("singletons.counters.databases", ALL);
+        let program = |it: ClusterBuilder| it.keyed(COUNTERS, |_| Counter::spec());
+        let cluster = TestCluster::start_with(&REGIONS[..1], configure, program).await?;
+        let node = cluster.any_node().await;
+        let counters = node.keyed(COUNTERS);
+        for key in 0..10 {
+            counters.get(&key.to_string()).add().await?;
+        }
+        let healthy = counters.get(&cluster.dump_database("a")[0].1);
+        cluster.stop_database("b");
+        cluster.stop_database("c");
+        let failed = Cell::new(0);
+        // Two thirds of these calls wait for 4 s, which would fill the window of the name.
+        let flood = join_all((10..6_000).map(async |key| {
+            sleep(key * SECOND / 2_000).await;
+            let has_failed = counters.get(&key.to_string()).add().await.is_err();
+            failed.update(|it| it + u32::from(has_failed));
+        }));
+        let probes = async {
+            for _ in 0..60 {
+                healthy.add().timeout(SECOND / 10).await?;
+                sleep(SECOND / 10).await;
+            }
+            Outcome::Ok(())
+        };
+        tokio::join!(flood, probes).1?;
+        assert!((3_700..4_200).contains(&failed.get()), "{failed:?}");
+        status_with(node, "the database b is unavailable").await;
+        Ok(())
+    });
+}
