@@ -101,3 +101,6 @@ mod nodes {}
 
 #[doc = include_str!("../../docs/operate/postgres.md")]
 mod postgres {}
+
+#[doc = include_str!("../../docs/operate/residency.md")]
+mod residency {}

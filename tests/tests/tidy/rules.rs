@@ -4,7 +4,9 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 14] = [
+const PAGES: [(char, &[&str], &str); 16] = [
+    ('P', &["regions/src"], "docs/internals/databases.md"),
+    ('J', &["regions/src"], "docs/internals/databases.md"),
     (
         'Z',
         &[
