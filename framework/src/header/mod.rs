@@ -9,8 +9,7 @@
 //! label, header_ref    its name in reports; references to a header
 //! busy, open_work      its part in holds and in admission; the work that its stop waits for
 //! eviction, pins       the request to end before the idle time; the incarnation of a message
-//! address, ref_name    its number and its name for other nodes
-//! confined             the names whose keys stay out of logs
+//! address, ref_name    its number and its name for other nodes; `confined` hides some keys
 //! ```
 //!
 //! Supervisors, supervised tasks and the root of a system have a header, too, without a cell of

@@ -97,6 +97,9 @@ pub(crate) async fn erase(
             "the key {key:?} of {name} is erased; {count} objects had it"
         ));
     }
+    if store.place.is_some() {
+        printer.line("If this place has run before it was confined, its earlier archive keeps the key until `keep` has passed.");
+    }
     if has_versions {
         printer.line("warning: the bucket keeps versions, so the replaced and the deleted objects still have the key; delete their older versions, or let a rule of the bucket do that");
     }

@@ -22,10 +22,9 @@ use super::error::{ATTEMPTS_MAX, ArchiveError};
 use super::moment::{ChosenMoment, WantedMoment};
 use super::objects::{ArchiveStore, ItemRange, MergedItems};
 use super::open_work::OpenWork;
-use super::sources::{MomentSource, common_moment, open_needed};
+use super::sources::{MomentSource, common_moment, joint_header, open_needed};
 use crate::backup::client::PROGRESS_EVERY;
 use crate::backup::client::arguments::Selection;
-use crate::backup::client::confined::confined_place;
 use crate::backup::client::past_time::MomentArguments;
 use crate::backup::format::lines::{Counts, Line, write_line};
 use crate::backup::format::reader::no_temporary;
@@ -50,6 +49,8 @@ struct Extraction<'a, 'b, 'c> {
     catalog: &'a Catalog,
     moment: &'a ChosenMoment,
     erasures: &'a Erasures,
+    /// The erasures of all archives, because a message may go to a key in any of them.
+    all_erasures: &'a [Erasures],
     work: &'a mut OpenWork,
     writer: &'a mut BackupWriter<'b, 'c>,
     lines: Vec<u8>,
@@ -117,14 +118,8 @@ pub(crate) async fn backup_of(
         open_needed(config, selection, leaves_confinement)?,
     );
     let mut sources = common_moment(config, stores, wanted).await?;
-    let mut header = sources[0].moment.header.clone();
-    header.names.clear();
-    for MomentSource { store, moment, .. } in &sources {
-        let names = moment.header.names.clone().into_iter();
-        (header.names)
-            .extend(names.filter(|it| confined_place(config, &it.0) == store.place.as_ref()));
-    }
-    let (taken, header) = (header.began_at, header.with_confinements(config));
+    let header = joint_header(config, selection, &sources)?;
+    let taken = header.began_at;
     if let Some(future) = asked.filter(|it| *it > now.max(taken).after(AHEAD_MAX)) {
         return Err(format!(
             "{} is in the future; check the zone of that time",
@@ -160,10 +155,20 @@ pub(crate) async fn backup_of(
         let attempt = async {
             let mut writer = BackupWriter::create_or_temporary(path, printer)?;
             write_line(&mut writer, &header).map_err(unwritten)?;
-            let mut counts = Counts::default();
+            let (mut counts, mut erasures) = (Counts::default(), Vec::new());
+            for source in &sources {
+                erasures.push(Erasures::load(&source.store).await?);
+            }
             for (index, source) in sources.iter().enumerate() {
                 read = index;
-                counts = add_source(source, &mut work, &mut writer, counts).await?;
+                counts = add_source(
+                    source,
+                    (&erasures[index], &erasures),
+                    &mut work,
+                    &mut writer,
+                    counts,
+                )
+                .await?;
             }
             if counts.actors == 0 {
                 (writer.printer).line("warning: that moment has none of the chosen actors; `quorate archive states` shows when one has existed");
@@ -200,11 +205,11 @@ async fn add_source(
         moment,
         ..
     }: &MomentSource,
+    (erasures, all_erasures): (&Erasures, &[Erasures]),
     work: &mut OpenWork,
     writer: &mut BackupWriter<'_, '_>,
     counts: Counts,
 ) -> Result<Counts, ArchiveError> {
-    let erasures = &Erasures::load(store).await?;
     work.find_later_effects(store, catalog, moment, erasures)
         .await?;
     let extraction = Extraction {
@@ -212,6 +217,7 @@ async fn add_source(
         catalog,
         moment,
         erasures,
+        all_erasures,
         work,
         writer,
         lines: Vec::new(),
@@ -379,7 +385,7 @@ impl Extraction<'_, '_, '_> {
             let content = reader.read(space, key.clone(), value.clone());
             if !self
                 .work
-                .admit(owner, content, self.moment.tick, self.erasures)?
+                .admit(owner, content, self.moment.tick, self.all_erasures)?
             {
                 return Ok(());
             }

@@ -72,14 +72,17 @@ impl OpenWork {
         owner: &ItemId,
         entry: EntryContent,
         tick: Tick,
-        erasures: &Erasures,
+        erasures: &[Erasures],
     ) -> Result<bool, ArchiveError> {
         let EntryContent::Unsent(message) = entry else {
             self.last = None;
             return Ok(!self.has_dropped_last);
         };
         self.end_actor(owner)?;
-        let erased = erasures.of_receiver(&message.receiver.0, &message.receiver.1);
+        let erased = erasures
+            .iter()
+            .filter_map(|it| it.of_receiver(&message.receiver.0, &message.receiver.1))
+            .max();
         let saved = tick.min(WallTime::from(message.saved_at).0);
         self.has_dropped_last = erased.is_some_and(|it| saved <= it);
         self.to_erased += u64::from(self.has_dropped_last);

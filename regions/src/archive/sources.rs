@@ -8,6 +8,7 @@ use super::moment::{ChosenMoment, WantedMoment};
 use super::{ArchiveError, ArchiveStore};
 use crate::backup::client::arguments::Selection;
 use crate::backup::client::confined::{check_is_within, confined_place};
+use crate::backup::format::lines::FileHeader;
 use crate::config::Config;
 use crate::records::WallTime;
 
@@ -70,6 +71,18 @@ pub(super) async fn common_moment(
     if archives.len() > 1 && !archives[0].0.is_empty() && own(&archives[0].1)?.is_empty() {
         archives.remove(0);
     }
+    // The name of a cluster's history depends on its regions when each archive began.
+    let mut catalogs = archives.iter().flat_map(|it| &it.0);
+    let named = catalogs.find(|it| Some(&*it.history) == wanted.history);
+    if let Some(groups) = named
+        .map(|it| it.coverage.cluster.groups.clone())
+        .filter(|_| archives.len() > 1)
+    {
+        wanted.history = None;
+        for (catalogs, _) in &mut archives {
+            catalogs.retain(|it| !it.coverage.cluster.groups.is_disjoint(&groups));
+        }
+    }
     let mut remark = None;
     let moments = loop {
         let mut moments = Vec::new();
@@ -107,4 +120,32 @@ pub(super) async fn common_moment(
         passed_over: BTreeSet::new(),
     };
     Ok(archives.into_iter().zip(moments).map(source).collect())
+}
+
+/// Returns the header of the backup that has the moments of all these sources.
+pub(super) fn joint_header(
+    config: &Config,
+    selection: &Selection,
+    sources: &[MomentSource],
+) -> Result<FileHeader, String> {
+    let (mut header, mut others) = (sources[0].moment.header.clone(), Vec::new());
+    header.names.clear();
+    for MomentSource { store, moment, .. } in sources {
+        for (name, kind) in &moment.header.names {
+            if confined_place(config, name) == store.place.as_ref() {
+                header.names.insert(name.clone(), *kind);
+            } else if selection.takes(name) {
+                others.push(name);
+            }
+        }
+    }
+    match others
+        .into_iter()
+        .find(|it| !header.names.contains_key(*it))
+    {
+        Some(name) => Err(format!(
+            "{name} was in another archive at that moment; run `quorate archive extract` with the configuration file of that time, or add --skip {name}"
+        )),
+        None => Ok(header.with_confinements(config)),
+    }
 }

@@ -63,7 +63,7 @@ pub(crate) enum BackupRequest {
     Base(Part, BasePosition),
     /// `()`. A node without a journal refuses it.
     Archived(Option<ArchiveReport>),
-    /// The answer to this encoded request, which reads a confined place (J5).
+    /// The answer to this encoded request, which reads or writes a confined place (J5).
     From(CommandOrigin, Vec<u8>),
 }
 
@@ -72,6 +72,8 @@ pub(crate) enum BackupRequest {
 pub(crate) struct CommandOrigin {
     pub(crate) region: String,
     pub(crate) leaves_confinement: bool,
+    /// The names that its file confines.
+    pub(crate) confined: BTreeSet<String>,
 }
 
 /// The start of a page of a base.
@@ -238,6 +240,14 @@ pub(crate) struct RestoreRules {
 pub(crate) type WriteReport = Vec<(String, Result<bool, BackupError>)>;
 
 impl BackupRequest {
+    /// Returns the part that the request restores, or holds for a restore.
+    pub(crate) fn written_part(&self) -> Option<&Part> {
+        match self {
+            Self::Write(part, _) | Self::HeldWrite(part, _) | Self::Hold { part, .. } => Some(part),
+            _ => None,
+        }
+    }
+
     /// Returns whether the answer has saved data of this name.
     pub(crate) fn reads(&self, name: &String) -> bool {
         match self {

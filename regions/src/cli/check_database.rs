@@ -31,7 +31,7 @@ pub(super) async fn check(
     if results.is_empty() {
         let section = only.map_or("databases.NAME".to_owned(), |it| it.section());
         return printer.fail(format_args!(
-            "The file has no section [{section}] for {region}."
+            "Nothing was checked: nodes in {region} use no section [{section}]."
         ));
     }
     let failures: Vec<_> = results.into_iter().filter_map(Result::err).collect();

@@ -28,12 +28,14 @@ where
         } = ask().await?;
         if remaining == Some(0) {
             let stores: Vec<_> = to.iter().map(ToString::to_string).collect();
-            let line = match to {
-                [only] if !only.is_named() => format!("`store = \"{only}\"` into"),
-                _ => format!("{stores:?} into `databases` in"),
+            let advice = match to {
+                [only] if !only.is_named() => format!(
+                    "write `store = \"{only}\"` into the nodes' files, or list it if they have `databases`"
+                ),
+                _ => format!("`databases` in the nodes' files must list {stores:?} for it"),
             };
             printer.good(format!(
-                "the records of {name} are in {}; write {line} the nodes' files",
+                "the records of {name} are in {}; {advice}",
                 stores.join(", ")
             ));
             return Ok(Exit::Well);

@@ -37,6 +37,11 @@ pub(crate) trait BackupSource: Send + Sync {
 
     fn rows_of_key(self: Arc<Self>, key: &str) -> Arc<dyn RowStore>;
 
+    /// Returns whether the marker of a shard confines its records.
+    fn is_confined(self: Arc<Self>) -> Storing<bool> {
+        Box::pin(std::future::ready(Ok(false)))
+    }
+
     /// Keeps the cleaner from spaces that no record names yet, until the result is dropped (B7).
     fn reserve_spaces(
         self: Arc<Self>,

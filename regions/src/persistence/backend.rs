@@ -75,6 +75,11 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// Returns the JSON that the spec of a key makes of its state.
     fn view(&self, key: &str, record: &Record) -> Option<String>;
 
+    /// Returns whether this node's file confines the shard's place.
+    fn is_confined(&self) -> bool {
+        false
+    }
+
     /// Returns whether other shards of the name may be in another database.
     fn has_several_databases(&self) -> bool {
         false

@@ -38,7 +38,9 @@ pub(crate) use indexes::{
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
 pub(crate) use key_locks::KeyLocks;
 pub(crate) use lifetime::first_end;
-pub(crate) use migration::{Marker, MoveOrder, MoveStage, ShardPresence, ShardStorage, is_blank};
+pub(crate) use migration::{
+    DatabaseId, Marker, MoveOrder, MoveStage, ShardPresence, ShardStorage, check_distinct, is_blank,
+};
 #[cfg(all(feature = "cli", feature = "postgres"))]
 pub(crate) use postgres::DatabaseTrial;
 pub(crate) use quorum::QuorumStore;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::join_all;
 use quorate::{SaveError, Storing};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OnceCell, Semaphore};
@@ -17,7 +16,7 @@ use crate::mutations::Mutation;
 use crate::records::{Record, ShardTotals, ShardUsage, WallTime};
 
 use super::interface::{RecordStore, ShardStore};
-use super::migration::{ShardPresence, first_database};
+use super::migration::{DatabaseId, ShardPresence, check_distinct, first_database};
 use super::quorum::QuorumStore;
 use super::rows::shard_of_rows;
 
@@ -60,6 +59,8 @@ pub(crate) trait ExternalStore: Send + Sync {
         epoch: Epoch,
         known: Option<StoreIdentity>,
     ) -> Storing<StoreIdentity>;
+
+    fn id(&self) -> Storing<DatabaseId>;
 
     fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence>;
 
@@ -127,27 +128,34 @@ impl Stores {
         database.claim(shard, epoch, known).await
     }
 
-    /// Finds the database of a shard without a marker (P4). Each `listed` one must answer.
+    /// Finds the database of a shard without a marker (P4). Named databases that are not `listed`
+    /// must answer too, because the list may have been forgotten.
     pub(crate) async fn first_database(
         &self,
         (number, shard): (usize, &ResourceId),
         listed: &[StoreName],
-    ) -> Result<StoreName, SaveError> {
-        self.allow_databases(shard).await?;
+    ) -> Result<Option<StoreName>, SaveError> {
+        if !listed.is_empty() {
+            self.allow_databases(shard).await?;
+        }
         listed
             .iter()
             .try_for_each(|it| self.database(it).map(drop))?;
-        let answers = join_all(self.databases.values().map(|it| it.presence(shard))).await;
-        let mut found = Vec::new();
-        for (name, answer) in self.databases.keys().zip(answers) {
-            match answer {
-                Ok(presence) => found.push((name, presence)),
-                Err(_) if Mutation::SkipsSilentDatabase.is_planted() => {}
-                Err(error) if listed.contains(name) => return Err(error),
-                Err(_) => {}
+        let (mut found, mut ids) = (Vec::new(), BTreeMap::new());
+        for (name, database) in &self.databases {
+            if !name.is_named() && listed.is_empty() {
+                continue;
+            }
+            match database.presence(shard).await {
+                Err(_) if Mutation::SkipsSilentDatabase.is_planted() => continue,
+                presence => found.push((name, presence?)),
+            }
+            if listed.contains(name) {
+                ids.insert(name, database.id().await?);
             }
         }
-        first_database(number, listed, &found).map_err(SaveError::Failed)
+        let chosen = check_distinct(ids).and_then(|()| first_database(number, listed, &found));
+        chosen.map_err(SaveError::Failed)
     }
 
     /// Returns the reason why a new shard that is meant for the database has no store yet. Such a
@@ -287,7 +295,7 @@ impl Stores {
     pub(crate) fn database(&self, name: &StoreName) -> Result<&dyn ExternalStore, SaveError> {
         self.databases.get(name).map(Box::as_ref).ok_or_else(|| {
             SaveError::Failed(format!(
-                "this node cannot reach PostgreSQL; add the section [{}] to its file",
+                "a node's file has no section [{}] for its region; check the name, or add the section",
                 name.section()
             ))
         })

@@ -228,7 +228,7 @@ impl HostedName {
         self.shards.iter().filter_map(|it| self.marker(it))
     }
 
-    fn stores(&self) -> Result<Arc<Stores>, SaveError> {
+    pub(super) fn stores(&self) -> Result<Arc<Stores>, SaveError> {
         let node = self.node.upgrade().ok_or(SaveError::InDoubt)?;
         Ok(Arc::clone(&node.stores))
     }
@@ -250,18 +250,15 @@ impl ShardBackend for NodeBackend {
     fn first_database(&self) -> Storing<Option<StoreName>> {
         let (name, number) = (Arc::clone(&self.name), self.number);
         Box::pin(async move {
-            match &name.rules.listed[..] {
-                [] | [StoreName::Regions] if name.markers().any(|it| it.has_named_database()) => {
-                    let why = "other shards are in named databases, and this node's file does not \
-                               list them; add the key `databases`";
-                    Err(SaveError::Failed(why.to_owned()))
-                }
-                [] | [StoreName::Regions] => Ok(None),
-                listed => {
-                    let shard = (number, &name.shards[number]);
-                    name.stores()?.first_database(shard, listed).await.map(Some)
-                }
+            let listed = &name.rules.listed[..];
+            let listed = listed.strip_prefix(&[StoreName::Regions]).unwrap_or(listed);
+            if listed.is_empty() && name.markers().any(|it| it.has_named_database()) {
+                let why = "other shards are in named databases, and this node's file does not list \
+                           them; add the key `databases`";
+                return Err(SaveError::Failed(why.to_owned()));
             }
+            let shard = (number, &name.shards[number]);
+            name.stores()?.first_database(shard, listed).await
         })
     }
 
@@ -282,9 +279,7 @@ impl ShardBackend for NodeBackend {
                 return named;
             }
             loop {
-                if let Some(first) = name.marker(&name.shards[0])
-                    && !first.has_named_database()
-                {
+                if let Some(first) = name.marker(&name.shards[0]) {
                     return first.store;
                 }
                 tokio::time::sleep(FIRST_MARKER_PAUSE).await;
@@ -389,6 +384,10 @@ impl ShardBackend for NodeBackend {
 
     fn view(&self, key: &str, record: &Record) -> Option<String> {
         self.actors.view(key, record)
+    }
+
+    fn is_confined(&self) -> bool {
+        self.name.rules.is_confined
     }
 
     fn has_several_databases(&self) -> bool {

@@ -295,6 +295,17 @@ impl Shard {
         let usage = async move { name.usage(number, &store.parse().ok()?).await };
         self.answer(Box::pin(async { encoded(&usage.await) }), reply);
     }
+
+    /// Returns the id of the database to which a name leads this node.
+    pub(crate) fn database_id(&mut self, store: String, reply: ReplyPort<EncodedAnswer>) {
+        let name = Arc::clone(&self.name);
+        self.answer_encoded(reply, |_| async move {
+            let store = store
+                .parse()
+                .map_err(|_| SaveError::Failed(format!("no store is called {store:?}")))?;
+            name.stores()?.database(&store)?.id().await
+        });
+    }
 }
 
 impl Shard {

@@ -22,7 +22,7 @@ pub(crate) struct StoreRules {
     /// The stores that the file describes.
     described: BTreeMap<StoreName, Confinement>,
     /// Whether the file confines the place, and whether the program demands that.
-    is_confined: bool,
+    pub(super) is_confined: bool,
     is_demanded: bool,
 }
 

@@ -79,8 +79,6 @@ pub(crate) struct AskedNode {
 struct CommandRun {
     number: u64,
     origin: CommandOrigin,
-    /// The names whose holders must learn the origin. Nodes of earlier releases have none.
-    confined: Vec<String>,
 }
 
 /// The failures of one piece of work since its last progress.
@@ -94,8 +92,8 @@ impl Holders {
             origin: CommandOrigin {
                 region: config.node.region.to_string(),
                 leaves_confinement,
+                confined: config.confined().keys().cloned().collect(),
             },
-            confined: config.confined().keys().cloned().collect(),
         });
         let holders = Arc::new(Self {
             client,
@@ -344,7 +342,10 @@ impl AskedNode {
                 .map_err(|it| BackupError::Refused(it.to_string()))
         };
         let mut encoded = encode(request)?;
-        if self.run.confined.iter().any(|it| request.reads(it)) {
+        // Nodes of earlier releases know no origin, and have no confined names.
+        let is_used =
+            |name| request.reads(name) || request.written_part().is_some_and(|it| it.name == *name);
+        if self.run.origin.confined.iter().any(is_used) {
             encoded = encode(&BackupRequest::From(self.run.origin.clone(), encoded))?;
         }
         let answer = self

@@ -6,8 +6,10 @@
 //! - `writing`: fills new spaces, and then saves their records.
 //! - `holding`: keeps durable messages and reminders back meanwhile.
 //! - `archiving`: makes the pages of a base for an archive.
+//! - `confined`: keeps confined places from foreign commands.
 
 mod archiving;
+mod confined;
 mod holding;
 mod pause;
 mod reading;
@@ -25,7 +27,7 @@ use tokio::sync::Semaphore;
 use self::pause::OpenPause;
 use self::runs::CommandRuns;
 use super::protocol::{
-    BackupError, BackupRequest, CommandOrigin, NameKind, NodeData, Part, ServedName, WriteReport,
+    BackupError, BackupRequest, NameKind, NodeData, Part, ServedName, WriteReport,
 };
 use crate::access::{AuditEntry, AuditResult, Principal};
 use crate::config::{Config, ConfinedNames};
@@ -206,9 +208,9 @@ impl NodeBackups {
                 request,
                 BackupRequest::Write(..) | BackupRequest::HeldWrite(..)
             );
-            let answer = match self.check_origin(origin.as_ref(), &request) {
+            let answer = match self.check_origin(origin.as_ref(), &request).await {
                 Ok(()) => self.try_answer(node, run, request).await,
-                Err(why) => Err(BackupError::Refused(why)),
+                Err(why) => Err(why),
             };
             entry.end(match &answer {
                 Ok(report) if is_write && has_failed_key(report) => AuditResult::Failed,
@@ -222,24 +224,6 @@ impl NodeBackups {
     /// Returns the answer of a node that is not ready, for this reason.
     pub(crate) fn not_ready(why: String) -> Vec<u8> {
         refusal(&BackupError::Transient(why))
-    }
-
-    /// Refuses to give a confined place to a command that is not known to run in its regions (J5).
-    fn check_origin(
-        &self,
-        origin: Option<&CommandOrigin>,
-        request: &BackupRequest,
-    ) -> Result<(), String> {
-        for (name, it) in self.confined.iter().filter(|it| request.reads(it.0)) {
-            let confinement = &it.confinement;
-            if !origin.is_some_and(|it| it.leaves_confinement || confinement.allows(&it.region)) {
-                return Err(format!(
-                    "{name} is confined to {confinement}; add --skip {name}, and take it there, \
-                     with the file of a node and a command of the nodes' release"
-                ));
-            }
-        }
-        Ok(())
     }
 
     async fn try_answer(

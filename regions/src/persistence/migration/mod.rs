@@ -21,4 +21,4 @@ pub(crate) use marker::{Marker, MoveStage};
 pub(super) use mover::{MoveRequest, Mover};
 pub(crate) use progress::ShardStorage;
 pub(super) use spread::first_database;
-pub(crate) use spread::{MoveOrder, ShardPresence};
+pub(crate) use spread::{DatabaseId, MoveOrder, ShardPresence, check_distinct};

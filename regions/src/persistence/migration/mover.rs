@@ -20,6 +20,7 @@ use crate::records::Agenda;
 use super::format_1::{MapStore, SavedStates};
 use super::layout::{BLANK_EXPIRY, StoreLayout, is_blank};
 use super::marker::{Marker, MoveStage};
+use super::spread::same_database;
 
 /// The pause after a failed step. It doubles up to the maximum.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), PAUSE_MAX);
@@ -91,15 +92,19 @@ impl Mover {
         }
     }
 
-    /// Loads the state of the shard. An empty shard gets its marker before its first request.
+    /// Loads the state of the shard. An empty shard gets its marker before its first request, and so
+    /// does a confined one, because all regions would store its map.
     async fn open(&mut self) -> Result<StoreAccess, SaveError> {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
         let backend = Arc::clone(&self.records.backend);
-        if marker.is_none() && map.is_empty() {
+        if marker.is_none() && (map.is_empty() || backend.is_confined()) {
             let Some(store) = self.first_store().await? else {
                 return self.access(marker, map);
             };
-            let marker = self.first_marker(store);
+            let mut marker = self.first_marker(store);
+            if !map.is_empty() {
+                marker.stage = MoveStage::Importing;
+            }
             if let Some(why) = backend.refusal(&marker) {
                 return Ok(StoreAccess::Refused(marker, why));
             }
@@ -124,10 +129,10 @@ impl Mover {
         let may_use_map = backend.named_store() == StoreName::Regions;
         let wait = if may_use_map { READY_WAIT } else { PAUSE_MAX };
         match tokio::time::timeout(wait, backend.first_store()).await {
-            Ok(store) => Ok(Some(store)),
+            Ok(store) if !store.is_named() => Ok(Some(store)),
+            Err(_) if !may_use_map => Err(backend.why_no_store().await),
             // This fails if other shards have got named databases meanwhile.
-            Err(_) if may_use_map => backend.first_database().await,
-            Err(_) => Err(backend.why_no_store().await),
+            _ => backend.first_database().await,
         }
     }
 
@@ -139,9 +144,14 @@ impl Mover {
     /// Does the work of the present stage, and saves the marker of the next one.
     async fn advance(&mut self, layout: &StoreLayout) -> Result<(), SaveError> {
         let Some(marker) = layout.marker.clone() else {
-            let store = match self.records.backend.first_database().await? {
+            let backend = &self.records.backend;
+            let store = match backend.first_database().await? {
                 Some(database) => database,
-                None => self.records.backend.first_store().await,
+                None => match backend.first_store().await {
+                    // The next attempt reports that this node's file lacks the list.
+                    StoreName::Named(_) => return Ok(()),
+                    store => store,
+                },
             };
             let marker = self.claim(self.first_marker(store), None).await?;
             return self.switch(marker, layout.map.as_ref()).await;
@@ -252,12 +262,7 @@ impl Mover {
                 drop(backend.release(&StoreName::Postgres, from.identity).await);
             }
         } else if are_databases {
-            return Err(SaveError::Failed(format!(
-                "{} and {to} are the same database, or one is a copy of the other; a move needs an \
-                 empty database, so correct {}.url_file",
-                from.store,
-                to.section()
-            )));
+            return Err(SaveError::Failed(same_database(&from.store, &to)));
         } else {
             // A record from an earlier time would hide the source's, or revive its key.
             let target = self.store(&to, marker.identity)?;

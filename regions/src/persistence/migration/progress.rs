@@ -6,7 +6,7 @@ use quorate::SaveError;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
-use crate::config::StoreName;
+use crate::config::{Confinement, StoreName};
 use crate::persistence::ShardRecords;
 use crate::records::ShardTotals;
 use crate::report::ActorProblem;
@@ -83,6 +83,14 @@ impl ShardRecords {
                 result?;
             }
         }
-        self.storage().await
+        let mut storage = self.storage().await?;
+        storage.is_moving |= self.confinement().await? != wanted;
+        Ok(storage)
+    }
+
+    /// Returns the confinement that the marker records.
+    pub(crate) async fn confinement(&self) -> Result<Confinement, SaveError> {
+        let marker = self.enter().await?.1.marker.clone();
+        Ok(marker.map(|it| it.confinement).unwrap_or_default())
     }
 }

@@ -1,7 +1,10 @@
 //! Chooses the database of each shard: for a new one (P4), and in a move (P3). Pure code.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
 
 use crate::config::StoreName;
 use crate::id::SHARDS;
@@ -30,6 +33,10 @@ pub(crate) enum ShardPresence {
     HasRecords,
 }
 
+/// A random number that a database stores when it is first asked for it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct DatabaseId(pub(crate) i64);
+
 impl MoveOrder {
     /// Returns the store of each shard after the move. Shards stay while their store has room, so
     /// the result is the same when some of them have moved already.
@@ -46,20 +53,38 @@ impl MoveOrder {
     }
 }
 
-/// Returns the database for the shard with this number, which has no marker. `found` has the
-/// answers of all `listed` databases, and of any others.
+/// Fails if two names lead to one database.
+pub(crate) fn check_distinct(ids: BTreeMap<&StoreName, DatabaseId>) -> Result<(), String> {
+    let mut names = BTreeMap::new();
+    for (name, id) in ids {
+        if let Some(other) = names.insert(id, name) {
+            return Err(same_database(other, name));
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn same_database(one: &StoreName, other: &StoreName) -> String {
+    format!(
+        "{one} and {other} are the same database, or one is a copy of the other; give the newer of \
+         them the URL of an empty database"
+    )
+}
+
+/// Returns the database for the shard with this number, which has no marker; `None` if its name
+/// lists none. `found` has the answers of the databases, also of those that are not listed.
 pub(in crate::persistence) fn first_database(
     number: usize,
     listed: &[StoreName],
     found: &[(&StoreName, ShardPresence)],
-) -> Result<StoreName, String> {
+) -> Result<Option<StoreName>, String> {
     let with = |wanted| found.iter().filter(move |it| it.1 == wanted).map(|it| it.0);
     match with(ShardPresence::HasRecords).collect::<Vec<_>>()[..] {
         [] => {
             let used = with(ShardPresence::Empty).find(|it| listed.contains(it));
-            Ok(used.unwrap_or(&listed[number % listed.len()]).clone())
+            Ok(used.or(listed.iter().cycle().nth(number)).cloned())
         }
-        [only] if listed.contains(only) => Ok(only.clone()),
+        [only] if listed.contains(only) => Ok(Some(only.clone())),
         [only] => Err(format!(
             "the database {only} has records of the shard {number}, and `databases` does not list \
              it; add it to the list, or delete those records"

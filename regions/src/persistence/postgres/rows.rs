@@ -167,7 +167,7 @@ impl DatabaseRows {
             self.query(sql::ADOPT, &[]).await?;
             return Err(DatabaseError::Mismatch);
         }
-        Err(match standing {
+        Err(match standing.filter(|it| it.epoch >= 0) {
             Some(row) if row.owner.is_none() => {
                 self.query(sql::ADOPT, &[]).await?;
                 DatabaseError::Mismatch

@@ -145,10 +145,15 @@ pub(super) const CLAIM: &str = "
     RETURNING 1";
 
 /// Lets any later claim replace that of a shard which has moved away. The owner changes, so that a
-/// late `OPEN` fails. It must not be `NULL`, because a node with a wrong URL would adopt the shard.
+/// late `OPEN` fails. The negative epoch keeps a node with a wrong URL from adopting the empty row.
 pub(super) const RELEASE: &str = "
-    UPDATE quorate_shards SET owner = ~owner, is_opened = false
+    UPDATE quorate_shards SET owner = ~owner, is_opened = false, epoch = -1
     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND records = 0";
+
+/// Returns the id of the database, which becomes `$1` if it has none. No shard has this name.
+pub(super) const DATABASE_ID: &str = "
+    INSERT INTO quorate_shards AS s (shard, turn) VALUES ('database', $1)
+    ON CONFLICT (shard) DO UPDATE SET turn = s.turn RETURNING turn";
 
 /// Takes a shard that an operator has released, with the records that it has.
 pub(super) const ADOPT: &str = "

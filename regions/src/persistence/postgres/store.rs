@@ -9,14 +9,16 @@ use crate::config::{Config, StoreName};
 use crate::id::{ClusterName, Epoch, ResourceId, mix};
 use crate::os::random;
 use crate::persistence::stores::{ExternalStore, View};
-use crate::persistence::{RecordStore, ShardPresence, ShardStore, StoreIdentity};
+use crate::persistence::{DatabaseId, RecordStore, ShardPresence, ShardStore, StoreIdentity};
 use crate::records::{Record, ShardUsage, WallTime};
 
 use super::endpoint::DatabaseEndpoint;
+use super::error::DatabaseError;
 use super::health::DatabaseHealth;
 use super::pool::ConnectionPool;
-use super::rows::DatabaseRows;
+use super::rows::{DatabaseRows, Queried};
 use super::shard::DatabaseShard;
+use super::statements as sql;
 
 /// The database of `[postgres]` or of a section `[databases.NAME]`.
 #[derive(Clone)]
@@ -53,6 +55,16 @@ impl Postgres {
         })
     }
 
+    pub(super) async fn stored_id(&self) -> Queried<DatabaseId> {
+        let rows = self
+            .pool
+            .query(sql::DATABASE_ID, &[&random::u64().cast_signed()])
+            .await?;
+        Ok(DatabaseId(
+            rows.first().ok_or(DatabaseError::Mismatch)?.try_get(0)?,
+        ))
+    }
+
     pub(super) fn rows(
         &self,
         shard: &ResourceId,
@@ -79,6 +91,11 @@ impl ExternalStore for Postgres {
         let owner = mix(mix(self.seed ^ epoch.0) ^ known.unwrap_or_default().0.cast_unsigned());
         let rows = self.rows(shard, StoreIdentity(owner.cast_signed()), Some(epoch));
         Box::pin(async move { rows.pool.request(|| rows.claim(known)).await })
+    }
+
+    fn id(&self) -> Storing<DatabaseId> {
+        let own = self.clone();
+        Box::pin(async move { own.pool.request(|| own.stored_id()).await })
     }
 
     fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence> {

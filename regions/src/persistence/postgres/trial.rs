@@ -53,8 +53,7 @@ impl DatabaseTrial {
 
     /// Runs all steps, except those that need a failed one.
     pub(crate) async fn run(&self, report: &mut Report<'_>) {
-        let connecting =
-            Box::pin(async { self.holder.pool.query("SELECT 1", &[]).await.map(drop) });
+        let connecting = Box::pin(async { self.database.stored_id().await.map(drop) });
         if !self
             .step("connect, and create the tables", connecting, report)
             .await

@@ -79,6 +79,10 @@ impl BackupSource for ShardRecords {
         self.rows().mark_snapshot(room)
     }
 
+    fn is_confined(self: Arc<Self>) -> Storing<bool> {
+        Box::pin(async move { Ok(self.confinement().await?.is_confined()) })
+    }
+
     fn records_from(self: Arc<Self>, from: String, passed: WallTime) -> Storing<RecordPage> {
         Box::pin(async move { self.page(from, passed).await })
     }

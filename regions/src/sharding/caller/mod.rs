@@ -7,6 +7,7 @@
 //! - `records`: reads, deletes and moves the records of a name, without their type.
 //! - `cursor`: merges the keys of all shards; `usage` adds up their amounts.
 //! - `retry`: repeats a request while its shard moves; `error` has the reasons why one fails.
+//! - `moves`: takes the shards of a name to other stores.
 
 mod cursor;
 mod error;
@@ -15,6 +16,7 @@ mod key_redirector;
 mod keyed;
 mod keyed_records;
 mod known_keys;
+mod moves;
 mod places;
 mod records;
 mod ref_names;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::join_all;
 use quorate::{ActorRef, CallError, SaveError};
 use serde::de::DeserializeOwned;
 
@@ -11,7 +11,7 @@ use crate::config::StoreName;
 use crate::format;
 use crate::hosting::{ShownEntries, TablePosition, UnsentAnswer, UnsentRequest};
 use crate::id::{ResourceId, shard_of};
-use crate::persistence::{IndexRange, IndexedPage, KeyPage, MoveOrder, ShardStorage, ViewedRecord};
+use crate::persistence::{IndexRange, IndexedPage, KeyPage, ShardStorage, ViewedRecord};
 use crate::records::{Record, ShardUsage};
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::keyed::too_long;
@@ -207,28 +207,6 @@ impl NamedRecords {
         }
         decode(self.holders[shard].usage(store.to_string()).await).ok()?
     }
-
-    /// Begins the move of each shard that needs one, and returns those that have not arrived.
-    /// After an error, other shards may be moving.
-    pub(crate) async fn move_to(&self, order: &MoveOrder) -> Result<Vec<ShardStorage>, ReadError> {
-        let store_of = |holder: ActorRef<Shard>| async move {
-            let storage = read(|timeout| holder.storage().timeout(timeout)).await;
-            storage.map(|it: ShardStorage| it.store)
-        };
-        let present = match order.stores[..] {
-            [_] => vec![None; self.holders.len()],
-            _ => try_join_all(self.holders.iter().cloned().map(store_of)).await?,
-        };
-        let begin = |(holder, to): (ActorRef<Shard>, StoreName)| async move {
-            let stores = vec![to.clone()];
-            let own = MoveOrder { stores, ..*order }.to_string();
-            let storage = read(|timeout| holder.move_records(own.clone()).timeout(timeout)).await?;
-            Ok(Some(storage).filter(|it: &ShardStorage| !it.is_settled_in(&to)))
-        };
-        let moves = self.holders.iter().cloned().zip(order.targets(&present));
-        let begun = join_all(moves.map(begin)).await;
-        begun.into_iter().filter_map(Result::transpose).collect()
-    }
 }
 
 async fn command<F>(act: impl Fn(Duration) -> F) -> Result<(), String>
@@ -249,7 +227,9 @@ where
     ))
 }
 
-async fn read<T: DeserializeOwned, F>(request: impl Fn(Duration) -> F) -> Result<T, ReadError>
+pub(super) async fn read<T: DeserializeOwned, F>(
+    request: impl Fn(Duration) -> F,
+) -> Result<T, ReadError>
 where
     F: IntoFuture<Output = Result<EncodedAnswer, CallError>>,
 {

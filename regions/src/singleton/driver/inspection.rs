@@ -205,7 +205,12 @@ impl Inspection {
             problems.extend(self.node.clock.problems());
         }
         problems.extend(self.node.starts.problems());
-        problems.extend(self.node.names.iter().flat_map(NamedRecords::review));
+        for problem in self.node.names.iter().flat_map(NamedRecords::review) {
+            // Several names may wait for one database.
+            if !problems.contains(&problem) {
+                problems.push(problem);
+            }
+        }
         problems.extend(catching_up(self.node.records.backlog()));
         problems
     }

@@ -10,9 +10,9 @@ use tokio::time::{Instant, sleep};
 use super::shard::SimulatedShard;
 use super::{ShardRow, SharedServer};
 use crate::config::StoreName;
-use crate::id::{Epoch, ResourceId};
+use crate::id::{Epoch, ResourceId, hash};
 use crate::persistence::{
-    ExternalStore, RecordStore, ShardPresence, ShardStore, StoreIdentity, View,
+    DatabaseId, ExternalStore, RecordStore, ShardPresence, ShardStore, StoreIdentity, View,
 };
 use crate::records::{Record, ShardUsage, WallTime};
 
@@ -92,6 +92,11 @@ impl ExternalStore for SimulatedConnection {
                 Ok(owner)
             }
         })
+    }
+
+    fn id(&self) -> Storing<DatabaseId> {
+        let id = DatabaseId(hash(&[&self.name.to_string()]).cast_signed());
+        Box::pin(std::future::ready(Ok(id)))
     }
 
     fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence> {

@@ -5,7 +5,7 @@ use quorate_regions::testing::TestCluster;
 use tempfile::TempDir;
 use tokio::time::sleep;
 
-use super::clinic::{Books, Gate};
+use super::clinic::{Books, Gate, PATIENTS};
 use super::{Outcome, REGIONS, SECOND, assert_refused, confined, quorate, simulate, status_with};
 
 /// The common archive, and perhaps that of the place `eu`.
@@ -105,5 +105,37 @@ fn all_archives_are_restored_at_their_newest_common_moment() {
             books.check(us).await?;
         }
         Ok(())
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn no_message_in_another_archive_brings_an_erased_key_back() {
+    simulate(async || {
+        let (archives, gate) = (Archives::new(true)?, Gate::default());
+        let configure = |it| archives.add_to(confined(it, "patients"));
+        let cluster = TestCluster::start_with(&REGIONS, configure, gate.program()).await?;
+        cluster.settle().await?;
+        let eu = cluster.node("eu-a", 0);
+        let has_message = async |file: &str| {
+            sleep(15 * SECOND).await;
+            quorate(eu, &format!("archive extract --at latest ${file}")).await?;
+            Outcome::Ok(
+                quorate(eu, &format!("export ${file}"))
+                    .await?
+                    .contains("message-w"),
+            )
+        };
+        let erasure = async {
+            let [ann, bob] =
+                [("eu", "ann"), ("us", "bob")].map(|it| eu.keyed(PATIENTS).at(it.0).get(it.1));
+            gate.set_closed(true);
+            bob.visit(0, "w".to_owned(), ann).await?;
+            assert!(has_message("before").await?);
+            quorate(eu, "archive erase patients@eu ann").await?;
+            assert!(!has_message("after").await?);
+            Ok(())
+        };
+        archives.during(&cluster, erasure).await
     });
 }

@@ -119,10 +119,7 @@ fn a_move_evens_the_shards_out_and_the_status_asks_for_the_new_list() {
             assert_refused(node, &format!("move-records patients --to {to}"), reason).await;
         }
         let said = quorate(node, "move-records patients --to a,b,c").await?;
-        assert!(
-            said.contains(r#"["a", "b", "c"] into `databases`"#),
-            "{said}"
-        );
+        assert!(said.contains(r#"must list ["a", "b", "c"]"#), "{said}");
         status_with(node, "a (22), b (21), c (21)").await;
         status_with(
             node,
@@ -182,6 +179,25 @@ fn a_cluster_that_is_formed_anew_refuses_a_shard_that_two_databases_have() {
         status_with(node, "the databases a and b both have records of the shard").await;
         Ok(())
     });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_cluster_that_is_formed_anew_starts_no_key_empty_whose_database_is_not_listed() {
+    for listed in ["regions", "b"] {
+        simulate(async || {
+            let (cluster, books) = start(&REGIONS[..1], &["a"]).await?;
+            let node = cluster.any_node().await;
+            cluster.stop_database("a");
+            form_anew(&cluster, &[listed]).await?;
+            sleep(10 * SECOND).await;
+            cluster.start_database("a");
+            status_with(node, "the database a has records of the shard").await;
+            edit_files(&cluster, LIST, &format!("{LIST} = ['a']"))?;
+            restart_all(&cluster).await?;
+            books.check(node).await
+        });
+    }
 }
 
 static COUNTERS: Name<Counter> = Name::new("counters");

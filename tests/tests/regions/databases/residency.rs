@@ -180,6 +180,12 @@ fn a_confined_place_leaves_its_regions_only_by_the_option() {
         }
         assert_eq!(cluster.dump_database("eu"), []);
         status_with(us, "its records in us are not confined").await;
+        assert_refused(
+            eu,
+            "restore $eu --name patients --unsent drop",
+            "not confined yet",
+        )
+        .await;
         quorate(us, "move-records patients@eu --to eu").await?;
         status_with(us, "All is well").await;
         books.check(us).await?;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::testing::{TestCluster, TestNode};
+use tests::PATIENCE;
 use tests::three_regions::until;
 
 use super::server::Server;
@@ -19,7 +20,9 @@ fn with_servers(config: ConfigBuilder, servers: &[(&str, &Server)]) -> ConfigBui
     // Unoptimised nodes on a busy machine would lose the short leases of a test.
     let config = config.set("timings.lease", "7s");
     servers.iter().fold(config, |config, (name, server)| {
-        config.set(&format!("databases.{name}.url_file"), server.file("url"))
+        config
+            .set(&format!("databases.{name}.url_file"), server.file("url"))
+            .set(&format!("databases.{name}.timeout"), PATIENCE)
     })
 }
 
@@ -66,7 +69,6 @@ async fn a_name_grows_to_three_databases_through_two_kills_and_outlives_its_clus
             () = until("a copy", async || b.proxy.is_holding().then_some(())) => b.kill(),
         }
         cluster.kill("eu-a").await;
-        status_with(node, "in the database b, PostgreSQL is unavailable").await;
         b.proxy.hold(None);
         b.start();
         until("the move", async || quorate(node, command).await.ok()).await;
@@ -117,12 +119,66 @@ async fn two_names_for_one_database_delete_nothing_and_shards_can_come_back() ->
     assert_eq!(b.sql(RECORDS).await, ["0"]);
 
     // The shards have been in that database, and must not start empty there.
+    b.sql("UPDATE quorate_shards SET owner = NULL").await;
     std::fs::copy(b.file("url"), first.file("url"))?;
     node.restart().await?;
-    status_with(node, "correct postgres.url_file").await;
+    status_with(node, "lacks the records").await;
     std::fs::copy(first.file("alias"), first.file("url"))?;
     node.restart().await?;
     books.check(node).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn no_shard_moves_to_a_database_that_differs_between_nodes_or_is_down() -> Outcome {
+    let (a, b) = tokio::join!(Server::new(), Server::new());
+    let configure = |it| {
+        with_servers(it, &[("a", &a), ("b", &b)])
+            .set("databases.b.timeout", "2s")
+            .set(LIST, ["a"])
+    };
+    let cluster =
+        TestCluster::start_with(&[("eu-a", 2)], configure, Gate::default().program()).await?;
+    let [node, other] = [0, 1].map(|it| cluster.node("eu-a", it));
+    b.sql("CREATE DATABASE other").await;
+    let (url, wrong) = (
+        b.file("url").display().to_string(),
+        b.file("wrong").display().to_string(),
+    );
+    std::fs::write(
+        &wrong,
+        std::fs::read_to_string(&url)?.replace("/postgres?", "/other?"),
+    )?;
+    std::fs::write(
+        other.config_file(),
+        std::fs::read_to_string(other.config_file())?.replace(&url, &wrong),
+    )?;
+    other.leave().await?;
+    other.restart().await?;
+    until("a shard on the other node", async || {
+        let shards = node.cluster().status().await?.singletons;
+        let mut holders = shards.into_iter().filter_map(|it| it.holder);
+        holders
+            .any(|it| it.node.is_some_and(|it| it.as_str() == "n1") && it.is_running)
+            .then_some(())
+    })
+    .await;
+    a.until(
+        "SELECT count(*) FROM quorate_shards WHERE is_opened AND shard !~ 'rows'",
+        "64",
+    )
+    .await;
+    let command = "move-records patients --to a,b";
+    assert_refused(node, command, "b leads the nodes to different databases").await;
+    b.kill();
+    assert_refused(
+        node,
+        command,
+        "in the database b, PostgreSQL is unavailable",
+    )
+    .await;
+    status_with(node, "a (64)").await;
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -211,8 +267,10 @@ async fn the_check_of_a_database_names_each_step_that_fails() -> Outcome {
     )
     .await;
     assert_eq!(
-        a.sql(&format!("{RECORDS}; SELECT count(*) FROM quorate_shards"))
-            .await,
+        a.sql(&format!(
+            "{RECORDS}; SELECT count(*) FROM quorate_shards WHERE shard ~ '/'"
+        ))
+        .await,
         ["0", "0"]
     );
     a.kill();

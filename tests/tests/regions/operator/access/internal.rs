@@ -64,7 +64,7 @@ decisions! {
         "backup operator": record keys,
         "operator": forget,
         "": act viewed_record storage move_records shown_record drop_message shown_entries unsent
-            usage,
+            usage database_id,
     }
 }
 

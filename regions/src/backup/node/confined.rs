@@ -1,0 +1,40 @@
+//! Refuses the requests that would take the data of a confined place elsewhere (J5).
+
+use super::NodeBackups;
+use crate::backup::protocol::{BackupError, BackupRequest, CommandOrigin};
+
+impl NodeBackups {
+    /// `origin` is missing unless the command's file confines a name of the request.
+    pub(super) async fn check_origin(
+        &self,
+        origin: Option<&CommandOrigin>,
+        request: &BackupRequest,
+    ) -> Result<(), BackupError> {
+        if origin.is_some_and(|it| it.leaves_confinement) {
+            return Ok(());
+        }
+        for (name, read) in self.confined.iter().filter(|it| request.reads(it.0)) {
+            let confinement = &read.confinement;
+            let Some(origin) = origin.filter(|it| confinement.allows(&it.region)) else {
+                return Err(BackupError::Refused(format!(
+                    "{name} is confined to {confinement}, and only a command there gets it; start \
+                     the command with the present file and release of the nodes"
+                )));
+            };
+            // The archive of the place would lack such a name without a word.
+            let mut others = self.confined.iter().filter(|it| it.1.place == read.place);
+            if let Some((new, _)) = others.find(|it| !origin.confined.contains(it.0)) {
+                return Err(BackupError::Refused(format!(
+                    "the command's file does not confine {new}; start it with the present file"
+                )));
+            }
+        }
+        if let Some(part) = request.written_part().filter(|_| origin.is_some())
+            && !self.held(part)?.store.is_confined().await?
+        {
+            let why = "its records are not confined yet; see `quorate status`";
+            return Err(BackupError::Refused(why.to_owned()));
+        }
+        Ok(())
+    }
+}
