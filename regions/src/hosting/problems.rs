@@ -188,7 +188,7 @@ impl NodeProblems {
         let all = all.chain(self.admissions.values().map(|(_, problems)| problems));
         let all = all.chain(self.refused.values());
         let findings = all.flat_map(LeaseProblems::review).collect();
-        self.report.update(findings)
+        self.report.update(findings, crate::os::random::u64)
     }
 
     fn note_refused_calls(&self) {

@@ -130,7 +130,12 @@ impl<'a> Registrar<'a> {
             .is_none_or(|it| it.1.contains(&self.config.node.region));
         let hosted = Arc::new(HostedName::new(
             name.label,
-            StoreRules::new(self.config, name, self.confined.has(name)),
+            StoreRules::new(
+                self.config,
+                (name.label, name.name),
+                name.place_name(),
+                self.confined.has(name),
+            ),
             shards.clone(),
             actors.is_some() && is_home,
             self.config.is_paused(name.name),

@@ -9,7 +9,6 @@ use quorate::host::hides_keys_of;
 use super::actor_problems::{ANSWER, ActorProblem, FAILURES_MIN, Finding};
 use super::metrics;
 use crate::id::hash;
-use crate::os::random;
 
 /// The most characters of a key, and of an error's text, in a sentence. With more, the sentence
 /// would lose its remedy in the node's [note](super::MemberNote).
@@ -41,7 +40,12 @@ pub(crate) struct ProblemReport {
 
 impl ProblemReport {
     /// Returns the sentences about these findings, the worst first. Logs those that are new.
-    pub(crate) fn update(&mut self, findings: Vec<(Subject, Finding)>) -> Vec<String> {
+    /// `random` draws the salt, if one is needed.
+    pub(crate) fn update(
+        &mut self,
+        findings: Vec<(Subject, Finding)>,
+        random: fn() -> u64,
+    ) -> Vec<String> {
         let mut joined: BTreeMap<_, Finding> = BTreeMap::new();
         for (subject, finding) in findings {
             let id = (finding.kind, subject);
@@ -64,7 +68,8 @@ impl ProblemReport {
             metrics::actor_problems(id.1.name(), finding.kind, finding.count);
             let sentence = sentence(&id.1, finding);
             if hides_keys_of(id.1.name()) {
-                return self.confined(id, &finding.key, &sentence);
+                let salt = self.salt.get_or_insert_with(random).to_string();
+                return self.confined(id, hash(&[&salt, &finding.key, &salt]), &sentence);
             }
             if !before.contains(id) {
                 tracing::warn!("{sentence}");
@@ -75,10 +80,9 @@ impl ProblemReport {
     }
 
     /// Returns a sentence as other regions may store it, with a hash that leads to this node's log.
-    fn confined(&mut self, id: &(ActorProblem, Subject), key: &str, sentence: &str) -> String {
+    fn confined(&mut self, id: &(ActorProblem, Subject), hash: u64, sentence: &str) -> String {
         let hash = self.hashes.entry(id.clone()).or_insert_with(|| {
-            let salt = self.salt.get_or_insert_with(random::u64).to_string();
-            let hash = format!("#{:08x}", hash(&[&salt, key, &salt]) >> 32);
+            let hash = format!("#{:08x}", hash >> 32);
             tracing::warn!(hash, "{sentence}");
             hash
         });
@@ -312,7 +316,7 @@ mod tests {
             };
             (Subject::Keys("global/carts".to_owned()), finding)
         };
-        let sentences = ProblemReport::default().update(vec![in_shard("a\n"), in_shard("b")]);
+        let sentences = ProblemReport::default().update(vec![in_shard("a\n"), in_shard("b")], || 0);
         let [sentence] = &sentences[..] else {
             panic!("{sentences:?}");
         };

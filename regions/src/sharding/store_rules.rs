@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::config::{Config, Confinement, RegionName, StoreName};
 use crate::hosting::Shapes;
+use crate::id::PlaceName;
 use crate::persistence::Marker;
-
-use super::PlacedName;
 
 /// The stores in which this node runs one name in one place.
 #[derive(Default)]
@@ -27,18 +26,25 @@ pub(crate) struct StoreRules {
 }
 
 impl StoreRules {
-    pub(crate) fn new(config: &Config, name: &PlacedName, is_demanded: bool) -> Self {
+    pub(crate) fn new(
+        config: &Config,
+        (label, section): (&'static str, &'static str),
+        place: Option<&PlaceName>,
+        is_demanded: bool,
+    ) -> Self {
+        let listed = config.listed_stores(section, place).to_vec();
+        let first = listed.first().and_then(|it| config.databases().get(it));
         let databases = config.databases().iter();
         let databases = databases.map(|(name, it)| (name.clone(), it.confinement.clone()));
         let regions = (StoreName::Regions, Confinement::default());
         Self {
-            label: name.label,
-            section: name.name,
+            label,
+            section,
             region: Some(config.node.region.clone()),
-            named: config.stores().names.get(name.name).map(|it| (*it).into()),
-            listed: config.listed_stores(name.name, name.place_name()).to_vec(),
+            named: config.stores().names.get(section).map(|it| (*it).into()),
+            listed,
             described: databases.chain([regions]).collect(),
-            is_confined: name.is_confined,
+            is_confined: first.is_some_and(|it| it.confinement.is_confined()),
             is_demanded,
         }
     }

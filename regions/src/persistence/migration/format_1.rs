@@ -341,7 +341,7 @@ impl SharedMap {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::StoreKind;
+    use crate::config::{Confinement, StoreName};
     use crate::persistence::migration::{Marker, MoveStage};
 
     fn record(length: usize) -> Record {
@@ -352,10 +352,8 @@ mod tests {
     #[test]
     fn a_full_map_fits_into_one_state_also_when_it_is_frozen() {
         let marker = Marker {
-            store: StoreKind::Postgres,
-            identity: crate::persistence::StoreIdentity::default(),
             stage: MoveStage::Importing,
-            has_rows: false,
+            ..Marker::first(StoreName::Postgres, Confinement::default())
         };
         // The room that the longest identity needs beyond the default one.
         let identity_bytes = 2 * size_of_val(&marker.identity);

@@ -92,8 +92,8 @@ impl Mover {
         }
     }
 
-    /// Loads the state of the shard. An empty shard gets its marker before its first request, and so
-    /// does a confined one, because all regions would store its map.
+    /// Loads the state of the shard. An empty shard gets its marker before its first request, and
+    /// so does a confined one, because all regions would store its map.
     async fn open(&mut self) -> Result<StoreAccess, SaveError> {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
         let backend = Arc::clone(&self.records.backend);

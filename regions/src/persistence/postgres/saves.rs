@@ -123,7 +123,7 @@ async fn send(pool: Arc<ConnectionPool>, saves: Vec<Arc<ShardSave>>, mut answers
     for (save, answer) in saves.iter().zip(answers) {
         drop(answer.send(match &result {
             Ok(rows) => turn_in(rows, save),
-            // The cause may lie with another shard, or with a feature that only this statement uses.
+            // The cause may lie with another shard, or with a feature of this statement alone.
             Err(
                 DatabaseError::Rejected(_)
                 | DatabaseError::Unsupported(_)

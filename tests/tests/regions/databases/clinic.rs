@@ -1,4 +1,4 @@
-//! Patients with a state, a table, an index, messages and effects, and the books that they must fit.
+//! Patients with a state, a table, an index, messages and effects, and their books.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

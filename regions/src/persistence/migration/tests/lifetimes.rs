@@ -90,7 +90,7 @@ async fn a_state_that_expires_during_a_move_does_not_return_from_the_source() {
         .move_to(&Postgres.into(), false)
         .await
         .expect("no fault");
-    assert_eq!(begun.source, Some(Regions));
+    assert_eq!(begun.source, Some(StoreName::Regions));
     assert_eq!(has(&records, "f").await, Ok(false));
     assert_eq!(list(&records).await, [""; 0]);
     let (_, behind) = take_over(&world, IMPORT_TIME);
