@@ -16,7 +16,7 @@ fn an_unknown_key_is_shown_with_the_keys_that_there_are() {
     assert_eq!(
         problems_with("lock_delay = \"10s\"", "colour = \"red\""),
         "regions.toml:28:1: singletons.billing.colour: no such key; write instead: \
-         one of scope, home, failback, lock_delay, overrun, store, failback_after, places, unplaced"
+         one of scope, home, failback, lock_delay, overrun, store, databases, failback_after, places, unplaced"
     );
     assert_eq!(
         problems_with("[cluster]", "[clutser]\nx = 1\n[cluster]"),
@@ -163,7 +163,7 @@ fn columns_count_characters() {
         .collect::<Vec<_>>(),
         [
             "regions.toml:1:1: ü: no such key; write instead: one of cluster, node, timings, formation, tls, admin, \
-             postgres, archive, regions, singletons",
+             postgres, databases, archive, archives, regions, singletons",
             "regions.toml:2:13: regions.ä: \"ä\" is not a name; write instead: \
              1 to 63 of a-z, 0-9 and '-', with a letter or digit first and last"
         ]
