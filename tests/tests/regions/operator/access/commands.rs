@@ -54,7 +54,15 @@ const DECISIONS: [(&str, &str); 33] = [
     ("drain east/n0 --force", CHANGE),
 ];
 /// The commands that ask no cluster.
-const LOCAL: [&str; 6] = ["check", "issue", "verify", "export", "completions", "help"];
+const LOCAL: [&str; 7] = [
+    "check",
+    "check-database",
+    "issue",
+    "verify",
+    "export",
+    "completions",
+    "help",
+];
 
 static NAPS: Workflow<(), ()> = Workflow::new("naps");
 
