@@ -43,7 +43,7 @@ struct HistoryOffer<'a> {
 }
 
 impl WantedMoment<'_> {
-    /// Chooses a moment of the selected `names`. Their error counts unless the archive is empty.
+    /// Chooses a moment of the selected `names`. An empty archive is reported before wrong names.
     pub(super) fn choose(
         &self,
         catalogs: &[Catalog],

@@ -67,7 +67,7 @@ pub(super) async fn common_moment(
         names.retain(|it| confined_place(config, it) == store.place.as_ref());
         Ok(names)
     };
-    // A word for all places of a name may stand for confined ones only.
+    // The common archive is not needed if all places of the selected names are confined.
     if archives.len() > 1 && !archives[0].0.is_empty() && own(&archives[0].1)?.is_empty() {
         archives.remove(0);
     }

@@ -48,7 +48,7 @@ impl Shapes {
         self
     }
 
-    /// Adds the capabilities of a node that reaches these stores. It may save in only some.
+    /// Adds the capabilities of a node that reaches these stores, and may save in some of them.
     pub(crate) fn with_stores<'a>(
         mut self,
         reached: impl Iterator<Item = &'a StoreName>,

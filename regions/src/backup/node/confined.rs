@@ -21,7 +21,7 @@ impl NodeBackups {
                      the command with the present file and release of the nodes"
                 )));
             };
-            // The archive of the place would lack such a name without a word.
+            // A command with an older file would silently leave a newly confined name out.
             let mut others = self.confined.iter().filter(|it| it.1.place == read.place);
             if let Some((new, _)) = others.find(|it| !origin.confined.contains(it.0)) {
                 return Err(BackupError::Refused(format!(

@@ -256,7 +256,7 @@ impl Mover {
             // The target is new and empty. Opening it makes the claim final, so that waits.
             self.close(&to);
             if to.is_named() && !are_databases && from.identity != StoreIdentity::default() {
-                // A move from `[postgres]` has left this claim. If it stays, a move back says so.
+                // A move from `[postgres]` has left a claim there, which would block a move back.
                 self.close(&StoreName::Postgres);
                 let backend = &self.records.backend;
                 drop(backend.release(&StoreName::Postgres, from.identity).await);

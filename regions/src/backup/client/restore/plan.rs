@@ -237,7 +237,7 @@ impl RestorePlan {
         Ok(())
     }
 
-    /// Refuses `--all` if a confined place is missing, or all that lies outside of them (J5).
+    /// Refuses `--all` without `--unsent` if a confined place or all other names are missing (J5).
     fn check_places(
         &self,
         config: &Config,
