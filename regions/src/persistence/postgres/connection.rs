@@ -1,7 +1,8 @@
 //! One connection to the database.
 //!
-//! Each statement is sent as a whole, unnamed, and is a transaction of its own. Nothing is kept in
-//! the session, so a pooler may give each statement another one and share it with other programs.
+//! Each statement is a transaction of its own. Behind a pooler nothing is kept in the session, so
+//! the pooler may give each statement another one, and share it with other programs. A direct
+//! connection keeps the statement for saves prepared, because planning it is most of its cost.
 //!
 //! Dropping a connection cancels its statement. A server does not notice a closed socket while it
 //! waits for a lock or a synchronous standby, so abandoned statements would use up its sessions.
@@ -9,14 +10,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join3;
-use quorate::host::erased;
+use futures_util::future::{join, join3};
+use quorate::host::{Mutex, erased};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
-use tokio::time::timeout;
-use tokio_postgres::error::SqlState;
+use tokio::time::{Instant, timeout};
+use tokio_postgres::error::{Severity, SqlState};
 use tokio_postgres::tls::{MakeTlsConnect, TlsConnect};
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Client, Config, Row, Socket};
+use tokio_postgres::{Client, Config, Row, Socket, Statement};
 
 /// The time in which the statement of a dropped connection may end by itself.
 const CANCEL_DELAY: Duration = Duration::from_millis(100);
@@ -27,6 +28,15 @@ const CANCEL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Begins a transaction. The timeout frees its locks if the node is lost just before the `COMMIT`.
 const BEGIN_READ_COMMITTED: &str =
     "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '5s'";
+
+/// Finds a row if the server got the name `$1` when the session began. A pooler begins its sessions
+/// without knowing their clients, and sets that name later or never.
+const IS_DIRECT: &str = "
+    SELECT 1 FROM pg_settings
+    WHERE name = 'application_name' AND source = 'client' AND setting = $1";
+/// The time after which a statement is prepared anew. Its plan may scan a table that was small, and
+/// the server would keep that plan until it next analyses the table.
+const PREPARED_LIFETIME: Duration = Duration::from_secs(2);
 
 /// The values of a statement.
 pub(super) type SqlValues<'a> = [&'a dyn SqlValue];
@@ -39,8 +49,17 @@ pub(super) trait SqlValue: Sync {
 /// A connection, whose socket belongs to a task.
 pub(super) struct DatabaseConnection {
     client: Client,
+    is_direct: bool,
+    prepared: Mutex<Option<PreparedStatement>>,
     /// Wakes the task when it is dropped.
     _in_use: oneshot::Sender<()>,
+}
+
+#[derive(Clone)]
+struct PreparedStatement {
+    sql: Arc<str>,
+    statement: Statement,
+    made_at: Instant,
 }
 
 impl DatabaseConnection {
@@ -73,8 +92,16 @@ impl DatabaseConnection {
                 let _ = timeout(CANCEL_TIMEOUT, ended).await;
             }
         }));
+        let name = config.get_application_name();
+        let is_direct = match client.query_typed(IS_DIRECT, &[(&name, Type::TEXT)]).await {
+            // Another kind of server may lack that view.
+            Err(error) if is_of_statement(&error) => false,
+            rows => !rows?.is_empty(),
+        };
         Ok(Self {
             client,
+            is_direct,
+            prepared: Mutex::default(),
             _in_use: in_use,
         })
     }
@@ -87,6 +114,35 @@ impl DatabaseConnection {
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
         let values: Vec<_> = values.iter().map(|it| SqlValue::typed(*it)).collect();
         self.client.query_typed(sql, &values).await
+    }
+
+    /// As [`query`](Self::query). A direct connection also prepares the statement for the next
+    /// calls, within the same round trip. That follows the commit, so its failure undoes nothing.
+    pub(super) async fn query_prepared(
+        &self,
+        sql: &str,
+        values: &SqlValues<'_>,
+    ) -> Result<Vec<Row>, tokio_postgres::Error> {
+        if !self.is_direct {
+            return self.query(sql, values).await;
+        }
+        let typed = values.iter().map(|it| SqlValue::typed(*it));
+        let (parameters, types): (Vec<_>, Vec<_>) = typed.unzip();
+        let prepared = self.prepared.lock().clone();
+        if let Some(it) = prepared
+            && *it.sql == *sql
+            && it.made_at.elapsed() < PREPARED_LIFETIME
+        {
+            return self.client.query(&it.statement, &parameters).await;
+        }
+        let preparing = self.client.prepare_typed(sql, &types);
+        let (rows, statement) = join(self.query(sql, values), preparing).await;
+        *self.prepared.lock() = statement.ok().map(|statement| PreparedStatement {
+            sql: sql.into(),
+            statement,
+            made_at: Instant::now(),
+        });
+        rows
     }
 
     /// Runs a statement at the isolation level `READ COMMITTED`, also in one round trip.
@@ -116,6 +172,12 @@ impl DatabaseConnection {
     pub(super) fn is_closed(&self) -> bool {
         self.client.is_closed()
     }
+}
+
+/// Returns whether an error has ended only its statement, and not the session.
+fn is_of_statement(error: &tokio_postgres::Error) -> bool {
+    let reported = error.as_db_error();
+    reported.is_some_and(|it| it.parsed_severity() == Some(Severity::Error))
 }
 
 impl<T: ToSql + Sync> SqlValue for T {

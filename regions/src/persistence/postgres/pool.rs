@@ -1,5 +1,6 @@
 //! The connections of a node, and the attempts of a request.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use tokio_postgres::error::SqlState;
 use super::connection::{DatabaseConnection, SqlValues};
 use super::endpoint::{DatabaseEndpoint, ServerAddress};
 use super::error::DatabaseError;
+use super::health::DatabaseHealth;
 use super::saves::SharedSaves;
 use crate::backoff::Backoff;
 use crate::config::{PostgresConfig, StoreName};
@@ -25,6 +27,8 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_
 const RECONNECT_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(1));
 /// The idle time after which a connection is tested before it is used.
 const PING_AFTER: Duration = Duration::from_secs(1);
+/// The time after which a request that still waits is a problem, however long its `timeout` is.
+const REPORT_AFTER: Duration = Duration::from_secs(5);
 
 /// Up to `postgres.connections` connections, made when they are needed.
 pub(super) struct ConnectionPool {
@@ -38,6 +42,7 @@ pub(super) struct ConnectionPool {
     server: Arc<tokio::sync::Mutex<ServerAddress>>,
     state: Mutex<PoolState>,
     pub(super) saves: SharedSaves,
+    pub(super) health: DatabaseHealth,
 }
 
 #[derive(Default)]
@@ -51,6 +56,9 @@ struct PoolState {
     /// and the writes of different shards abort each other. Servers with the usual default are
     /// spared the explicit transactions, which a pooler may not send to a standby.
     sets_isolation: bool,
+    /// Whether a session has lacked its prepared statement, so that all later ones are sent whole.
+    /// That happens behind a pooler which looks like a direct connection.
+    has_lost_prepared: bool,
 }
 
 struct ServerFailure {
@@ -73,6 +81,7 @@ pub(super) struct Retries {
 impl ConnectionPool {
     pub(super) fn new(name: StoreName, section: PostgresConfig) -> Self {
         Self {
+            health: DatabaseHealth::new(name.clone()),
             name,
             statements: Semaphore::new(section.connections.into()),
             sessions: Arc::new(Semaphore::new(section.connections.into())),
@@ -85,12 +94,12 @@ impl ConnectionPool {
 
     /// Starts the time limit of a request.
     pub(super) fn retries(&self) -> Retries {
-        let (state, limit) = (self.state.lock(), self.section.timeout);
-        let failure = state.failure.as_ref().filter(|it| it.at.elapsed() < limit);
+        let limit = self.section.timeout;
+        let failure = self.state.lock().failure_within(limit);
         Retries {
             deadline: Instant::now() + limit,
             backoff: BACKOFF,
-            cause: failure.map_or_else(DatabaseError::timeout, |it| it.error.clone()),
+            cause: failure.unwrap_or_else(DatabaseError::timeout),
         }
     }
 
@@ -100,10 +109,29 @@ impl ConnectionPool {
         F: Future<Output = Result<T, DatabaseError>>,
     {
         let mut retries = self.retries();
-        loop {
-            if let Some(result) = retries.attempt(attempt()).await {
-                return result.map_err(|it| it.for_caller(&self.name));
+        let attempts = pin!(async {
+            loop {
+                if let Some(result) = retries.attempt(attempt()).await {
+                    return result.map_err(|it| it.for_caller(&self.name));
+                }
             }
+        });
+        self.report_while_waiting(attempts).await
+    }
+
+    /// Runs a request, and reports the database for as long as the request is overdue.
+    pub(super) async fn report_while_waiting<T>(
+        &self,
+        mut request: impl Future<Output = T> + Unpin,
+    ) -> T {
+        let mut _problem = None;
+        loop {
+            if let Ok(result) = timeout(REPORT_AFTER, &mut request).await {
+                return result;
+            }
+            let failure = self.state.lock().failure_within(REPORT_AFTER);
+            let silence = || unavailable(format!("no answer within {REPORT_AFTER:?}"));
+            _problem = Some(self.health.report(&failure.unwrap_or_else(silence)));
         }
     }
 
@@ -113,18 +141,42 @@ impl ConnectionPool {
         sql: &str,
         values: &SqlValues<'_>,
     ) -> Result<Vec<Row>, DatabaseError> {
+        self.run(sql, values, false).await
+    }
+
+    /// As [`query`](Self::query), for a statement that runs many times a second.
+    pub(super) async fn query_prepared(
+        self: &Arc<Self>,
+        sql: &str,
+        values: &SqlValues<'_>,
+    ) -> Result<Vec<Row>, DatabaseError> {
+        let prepares = !self.state.lock().has_lost_prepared;
+        self.run(sql, values, prepares).await
+    }
+
+    async fn run(
+        self: &Arc<Self>,
+        sql: &str,
+        values: &SqlValues<'_>,
+        prepares: bool,
+    ) -> Result<Vec<Row>, DatabaseError> {
         let _permit = self.statements.acquire().await;
         let connection = self.live_connection().await?;
         let sets_isolation = self.state.lock().sets_isolation;
         let result = if sets_isolation {
             connection.query_read_committed(sql, values).await
+        } else if prepares {
+            connection.query_prepared(sql, values).await
         } else {
             connection.query(sql, values).await
         };
-        if let Err(error) = &result
-            && error.code() == Some(&SqlState::T_R_SERIALIZATION_FAILURE)
-        {
-            self.state.lock().sets_isolation = true;
+        match result.as_ref().err().and_then(tokio_postgres::Error::code) {
+            Some(&SqlState::T_R_SERIALIZATION_FAILURE) => self.state.lock().sets_isolation = true,
+            // The session has no statement of that name, or that of another program.
+            Some(&SqlState::INVALID_SQL_STATEMENT_NAME | &SqlState::PROTOCOL_VIOLATION) => {
+                self.state.lock().has_lost_prepared |= prepares;
+            }
+            _ => {}
         }
         let result = result.map_err(DatabaseError::from);
         // A new connection may lead to another server, as after a fail-over.
@@ -199,6 +251,11 @@ impl ConnectionPool {
 }
 
 impl PoolState {
+    fn failure_within(&self, time: Duration) -> Option<DatabaseError> {
+        let failure = self.failure.as_ref().filter(|it| it.at.elapsed() < time);
+        failure.map(|it| it.error.clone())
+    }
+
     fn fail(&mut self, error: &DatabaseError) {
         let last = self.failure.take();
         let mut backoff = last.map_or(RECONNECT_BACKOFF, |it| it.backoff);

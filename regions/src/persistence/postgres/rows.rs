@@ -14,7 +14,6 @@ use crate::records::{
 
 use super::connection::SqlValues;
 use super::error::DatabaseError;
-use super::health::DatabaseHealth;
 use super::pool::ConnectionPool;
 use super::saves::{SavedRow, ShardSave, SharedSaves};
 use super::statements as sql;
@@ -152,8 +151,8 @@ impl DatabaseRows {
         Ok(!self.pool.query(&query, &[&first, &end]).await?.is_empty())
     }
 
-    /// Fences every write that was sent before. Reports to `health` if commits were lost.
-    pub(super) async fn open(&self, health: &DatabaseHealth) -> Queried<()> {
+    /// Fences every write that was sent before. Reports lost commits.
+    pub(super) async fn open(&self) -> Queried<()> {
         if let Some(row) = self.query(sql::OPEN, &[]).await?.first() {
             return self.confirm(row);
         }
@@ -182,7 +181,7 @@ impl DatabaseRows {
                 DatabaseError::Mismatch
             }
             Some(row) if row.is_intact => {
-                health.report_loss(name);
+                self.pool.health.report_loss(name);
                 self.query(sql::SKIP_LOST_TURNS, &[]).await?;
                 DatabaseError::Mismatch
             }

@@ -1,8 +1,7 @@
 //! [`SharedSaves`]: lets the saves that a node makes at the same time share a statement.
 //!
-//! The database spends far more on planning a statement than on one of its rows. A prepared
-//! statement would save less, and would not pass a pooler. Each shard keeps its own guard, so it
-//! succeeds or fails as it would alone.
+//! The database spends far more on a statement than on one of its rows, even if the statement is
+//! prepared. Each shard keeps its own guard, so it succeeds or fails as it would alone.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -184,5 +183,5 @@ pub(super) async fn query(
         &column(&records, |it| Some(bigint(it.remind_at?.0))),
         &column(&records, |it| Some(bigint(it.expires_at?.0))),
     ];
-    pool.query(statement, values).await
+    pool.query_prepared(statement, values).await
 }

@@ -1,6 +1,7 @@
 //! An open shard. Saves go through its writer, and reads run beside each other.
 
 use std::future::ready;
+use std::pin::pin;
 use std::sync::Arc;
 
 use quorate::host::erased;
@@ -16,7 +17,6 @@ use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
 use crate::records::{Agenda, DuePage, KeyRange, Record, RecordPage, SavedShapes, WallTime};
 
 use super::error::DatabaseError;
-use super::health::DatabaseHealth;
 use super::pool::Retries;
 use super::rows::{DatabaseRows, RowChange};
 use super::writer::{DatabaseWriter, WriterJob, WriterTask};
@@ -34,16 +34,11 @@ pub(super) struct DatabaseShard {
 }
 
 impl DatabaseShard {
-    pub(super) fn open(
-        rows: DatabaseRows,
-        view: Option<View>,
-        health: Arc<DatabaseHealth>,
-        runtime: &Handle,
-    ) -> Self {
+    pub(super) fn open(rows: DatabaseRows, view: Option<View>, runtime: &Handle) -> Self {
         let rows = Arc::new(rows);
         let (jobs, queue) = mpsc::channel(JOBS_MAX);
         let (found, shapes) = watch::channel(SavedShapes::default());
-        let writer = DatabaseWriter::new(Arc::clone(&rows), health, found);
+        let writer = DatabaseWriter::new(Arc::clone(&rows), found);
         let writer = runtime.spawn(erased(writer.run(queue))).abort_handle();
         Self {
             rows,
@@ -70,12 +65,19 @@ impl DatabaseShard {
             let mut retries = rows.pool.retries();
             submit(&jobs, WriterTask::Settle, retries.clone()).await?;
             loop {
-                let attempt = retries.attempt(query(Arc::clone(&rows), argument.clone()));
-                tokio::select! {
-                    () = jobs.closed() => return Err(SaveError::InDoubt),
-                    result = attempt => if let Some(result) = result {
-                        return result.map_err(|it| it.for_caller(&rows.pool.name));
+                let result = {
+                    let attempt = pin!(retries.attempt(query(Arc::clone(&rows), argument.clone())));
+                    tokio::select! {
+                        () = jobs.closed() => return Err(SaveError::InDoubt),
+                        result = rows.pool.report_while_waiting(attempt) => result,
                     }
+                };
+                if let Some(result) = result {
+                    if result.as_ref().is_err_and(DatabaseError::is_outage) {
+                        // The writer reports the outage for as long as it lasts.
+                        drop(submit(&jobs, WriterTask::Reopen, rows.pool.retries()));
+                    }
+                    return result.map_err(|it| it.for_caller(&rows.pool.name));
                 }
                 submit(&jobs, WriterTask::Reopen, retries.clone()).await?;
             }

@@ -150,8 +150,11 @@ pub(super) const RELEASE: &str = "
     UPDATE quorate_shards SET owner = ~owner, is_opened = false, epoch = -1
     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND records = 0";
 
-/// Returns the id of the database, which becomes `$1` if it has none. No shard has this name.
-pub(super) const DATABASE_ID: &str = "
+/// Returns the id of the database, if it has one. No shard has this name.
+pub(super) const DATABASE_ID: &str = "SELECT turn FROM quorate_shards WHERE shard = 'database'";
+
+/// Returns the id of the database, which becomes `$1` if it has none.
+pub(super) const NEW_DATABASE_ID: &str = "
     INSERT INTO quorate_shards AS s (shard, turn) VALUES ('database', $1)
     ON CONFLICT (shard) DO UPDATE SET turn = s.turn RETURNING turn";
 

@@ -14,7 +14,6 @@ use crate::records::{Record, ShardUsage, WallTime};
 
 use super::endpoint::DatabaseEndpoint;
 use super::error::DatabaseError;
-use super::health::DatabaseHealth;
 use super::pool::ConnectionPool;
 use super::rows::{DatabaseRows, Queried};
 use super::shard::DatabaseShard;
@@ -25,7 +24,6 @@ use super::statements as sql;
 pub(crate) struct Postgres {
     cluster: ClusterName,
     pool: Arc<ConnectionPool>,
-    pub(super) health: Arc<DatabaseHealth>,
     runtime: Handle,
     /// The random part of the identities that this process makes.
     seed: u64,
@@ -48,7 +46,6 @@ impl Postgres {
         Ok(Self {
             cluster: config.cluster.name.clone(),
             pool: Arc::new(ConnectionPool::new(name.clone(), section.clone())),
-            health: Arc::new(DatabaseHealth::new(name.clone())),
             runtime: Handle::current(),
             seed: random::u64(),
             is_for_rows: false,
@@ -56,10 +53,12 @@ impl Postgres {
     }
 
     pub(super) async fn stored_id(&self) -> Queried<DatabaseId> {
-        let rows = self
-            .pool
-            .query(sql::DATABASE_ID, &[&random::u64().cast_signed()])
-            .await?;
+        // All holders ask at once, and writes of one row would wait for each other's commits.
+        let mut rows = self.pool.query(sql::DATABASE_ID, &[]).await?;
+        if rows.is_empty() {
+            let id = random::u64().cast_signed();
+            rows = self.pool.query(sql::NEW_DATABASE_ID, &[&id]).await?;
+        }
         Ok(DatabaseId(
             rows.first().ok_or(DatabaseError::Mismatch)?.try_get(0)?,
         ))
@@ -142,20 +141,15 @@ impl ExternalStore for Postgres {
     }
 
     fn problem(&self) -> Option<String> {
-        self.health.problem()
+        self.pool.health.problem()
     }
 }
 
 impl RecordStore for ClaimedDatabase {
     fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
         let rows = self.database.rows(shard, self.identity, Some(epoch));
-        let (view, health) = (self.view.clone(), Arc::clone(&self.database.health));
-        Arc::new(DatabaseShard::open(
-            rows,
-            view,
-            health,
-            &self.database.runtime,
-        ))
+        let view = self.view.clone();
+        Arc::new(DatabaseShard::open(rows, view, &self.database.runtime))
     }
 
     fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>> {

@@ -77,10 +77,7 @@ impl DatabaseTrial {
 
     fn steps(&self) -> [(&'static str, BoxFuture<'_, Queried<()>>); 14] {
         [
-            (
-                "save beside other shards",
-                Box::pin(self.save(sql::SAVE_TOGETHER, 1)),
-            ),
+            ("save beside other shards", Box::pin(self.save_together())),
             ("load records", Box::pin(self.load())),
             ("read a page of keys", Box::pin(self.keys())),
             ("read a page of records", Box::pin(self.range(false))),
@@ -133,7 +130,7 @@ impl DatabaseTrial {
 
     async fn open(&self) -> Queried<()> {
         self.holder.claim(Some(StoreIdentity::default())).await?;
-        self.holder.open(&self.database.health).await?;
+        self.holder.open().await?;
         let other = self
             .database
             .rows(&self.shard, StoreIdentity(2), Some(Epoch(1)));
@@ -144,12 +141,18 @@ impl DatabaseTrial {
         self.save(sql::SAVE_ALONE, RECORDS).await
     }
 
+    /// The second save uses the statement that the first has prepared.
+    async fn save_together(&self) -> Queried<()> {
+        self.save(sql::SAVE_TOGETHER, 1).await?;
+        self.save(sql::SAVE_TOGETHER, 1).await
+    }
+
     async fn save(&self, statement: &str, count: usize) -> Queried<()> {
         let changes: Vec<_> = (0..count).map(|it| change(it, Some(record(it)))).collect();
         let saves = Vec::from_iter(self.holder.as_save(&changes).map(Into::into));
         let saved = saves::query(&self.holder.pool, statement, &saves).await?;
         expect(saved.len() == 1, "nothing was saved")?;
-        self.holder.open(&self.database.health).await
+        self.holder.open().await
     }
 
     async fn load(&self) -> Queried<()> {
@@ -205,13 +208,13 @@ impl DatabaseTrial {
         let lose = "UPDATE quorate_shards SET turn = 0 WHERE shard = $1";
         self.holder.query(lose, &[]).await?;
         self.holder.query(sql::SKIP_LOST_TURNS, &[]).await?;
-        self.holder.open(&self.database.health).await
+        self.holder.open().await
     }
 
     /// Lets a save race with each takeover. The new holder must see it if it was confirmed.
     async fn take_over(&self) -> Queried<()> {
-        let (health, mut old) = (&self.database.health, self.holder_of(2));
-        old.open(health).await?;
+        let mut old = self.holder_of(2);
+        old.open().await?;
         for race in 1..=RACES {
             let (new, value) = (self.holder_of(2 + race), Some(record(race as usize)));
             let (changes, key) = ([change(0, value.clone())], key(0));
@@ -229,10 +232,7 @@ impl DatabaseTrial {
                 old.write(&[change(0, None)]).await,
                 "the earlier holder can delete",
             )?;
-            expect_refused(
-                old.open(health).await,
-                "the earlier holder can open the shard",
-            )?;
+            expect_refused(old.open().await, "the earlier holder can open the shard")?;
             old = new;
         }
         Ok(())
@@ -240,7 +240,7 @@ impl DatabaseTrial {
 
     async fn release(&self) -> Queried<()> {
         let last = self.holder_of(3 + RACES);
-        last.open(&self.database.health).await?;
+        last.open().await?;
         let deletes: Vec<_> = (0..RECORDS).map(|it| change(it, None)).collect();
         last.write(&deletes).await?;
         last.release().await?;
@@ -268,10 +268,8 @@ impl DatabaseTrial {
 
     /// Opens a shard whose first attempt may only prepare the second, as the writer would.
     async fn open_after_repair(&self, rows: &DatabaseRows) -> Queried<()> {
-        match rows.open(&self.database.health).await {
-            Err(DatabaseError::Mismatch | DatabaseError::Aborted(_)) => {
-                rows.open(&self.database.health).await
-            }
+        match rows.open().await {
+            Err(DatabaseError::Mismatch | DatabaseError::Aborted(_)) => rows.open().await,
             opened => opened,
         }
     }

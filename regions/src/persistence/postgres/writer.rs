@@ -7,6 +7,7 @@
 //! While the shard is settled, no write that was sent can still take effect. Reads wait for that.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,6 @@ use tokio::time::{Instant, sleep_until};
 use crate::records::SavedShapes;
 
 use super::error::DatabaseError;
-use super::health::DatabaseHealth;
 use super::pool::Retries;
 use super::rows::{DatabaseRows, RowChange};
 
@@ -46,21 +46,15 @@ pub(super) enum WriterTask {
 /// The only writer of a shard under one lease.
 pub(super) struct DatabaseWriter {
     rows: Arc<DatabaseRows>,
-    health: Arc<DatabaseHealth>,
     shapes: watch::Sender<SavedShapes>,
     is_settled: bool,
     failure: Option<Arc<DatabaseError>>,
 }
 
 impl DatabaseWriter {
-    pub(super) fn new(
-        rows: Arc<DatabaseRows>,
-        health: Arc<DatabaseHealth>,
-        shapes: watch::Sender<SavedShapes>,
-    ) -> Self {
+    pub(super) fn new(rows: Arc<DatabaseRows>, shapes: watch::Sender<SavedShapes>) -> Self {
         Self {
             rows,
-            health,
             shapes,
             is_settled: false,
             failure: None,
@@ -156,7 +150,10 @@ impl DatabaseWriter {
                     parts.push(part.split_off(part.len() / 2));
                 }
                 (DatabaseError::Rejected(why), [only]) if only.view.is_some() => {
-                    self.health.report_view(&self.rows.name, &only.key, &why);
+                    self.rows
+                        .pool
+                        .health
+                        .report_view(&self.rows.name, &only.key, &why);
                     only.view = None;
                 }
                 // The database's encoding may lack a letter of the key.
@@ -185,15 +182,19 @@ impl DatabaseWriter {
         retries: &mut Retries,
         is_in_doubt: &mut bool,
     ) -> Result<(), DatabaseError> {
-        loop {
-            if let Some(result) = retries.attempt(self.attempt(changes, is_in_doubt)).await {
-                self.failure = match &result {
-                    Ok(()) | Err(DatabaseError::Rejected(_)) => None,
-                    Err(error) => Some(self.health.report(error)),
-                };
-                return result;
+        let pool = Arc::clone(&self.rows.pool);
+        let attempts = pin!(async {
+            loop {
+                if let Some(result) = retries.attempt(self.attempt(changes, is_in_doubt)).await {
+                    self.failure = match &result {
+                        Ok(()) | Err(DatabaseError::Rejected(_)) => None,
+                        Err(error) => Some(pool.health.report(error)),
+                    };
+                    return result;
+                }
             }
-        }
+        });
+        pool.report_while_waiting(attempts).await
     }
 
     /// Sets `is_in_doubt` if the write gets no answer, also if this future is dropped.
@@ -203,7 +204,7 @@ impl DatabaseWriter {
         is_in_doubt: &mut bool,
     ) -> Result<(), DatabaseError> {
         if !self.is_settled {
-            self.rows.open(&self.health).await?;
+            self.rows.open().await?;
             self.shapes.send_replace(self.rows.shapes().await?);
             self.is_settled = true;
         }

@@ -24,10 +24,15 @@ pub(super) struct PgBouncer<'a> {
 
 impl<'a> PgBouncer<'a> {
     pub(super) async fn start(server: &'a Server) -> Self {
+        Self::start_with(server, "").await
+    }
+
+    /// Starts the pooler with further parameters for its sessions.
+    async fn start_with(server: &'a Server, parameters: &str) -> Self {
         let port = ReservedPort::new();
         server.run(&format!(
             r#"echo '"postgres" "{PASSWORD}"' > users
-            printf '%s\n' [databases] '* = host=127.0.0.1 port={}' [pgbouncer] \
+            printf '%s\n' [databases] '* = host=127.0.0.1 port={} {parameters}' [pgbouncer] \
               listen_addr=127.0.0.1 listen_port={} unix_socket_dir= auth_type=trust \
               auth_file=users pool_mode=transaction default_pool_size=2 server_round_robin=1 \
               pidfile=pooler.pid logfile=pooler.log > pooler.ini
@@ -72,6 +77,43 @@ async fn a_transaction_pooler_works_and_its_sessions_stay_as_they_were() {
     assert_eq!(try_add(node, "7", "milk").await, Ok(()));
     assert_eq!(views(&server, "7").await, [r#"["7", "milk"]"#]);
     assert_eq!(pooler.left_behind(), "");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn a_pooler_that_looks_like_a_direct_connection_fails_no_save() {
+    let server = Server::new().await;
+    let pooler = PgBouncer::start_with(&server, "application_name=quorate").await;
+    server.write("url", &pooler.url());
+    let cluster = start(&server, &ONE_NODE, in_postgres, program).await;
+    let node = cluster.node("east", 0);
+    add(node, "ann", "tea").await;
+    let lost = || server.run("grep -c 'prepared statement .* does not exist' log || true");
+    let save = async || assert_eq!(try_add(node, "ann", "tea").await, Ok(()));
+    until("a lost statement", async || {
+        save().await;
+        (lost() != "0\n").then_some(())
+    })
+    .await;
+    let before = lost();
+    for _ in 0..20 {
+        save().await;
+    }
+    assert_eq!(lost(), before);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn without_a_pooler_saves_use_a_prepared_statement() {
+    let server = Server::new().await;
+    let cluster = start(&server, &ONE_NODE, in_postgres, program).await;
+    server.set("log_statement", "all").await;
+    until("a prepared save", async || {
+        add(cluster.node("east", 0), "ann", "tea").await;
+        let found = server.run("grep 'execute s[0-9]*: WITH writes' log || true");
+        (!found.is_empty()).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
