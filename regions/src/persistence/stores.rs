@@ -16,7 +16,7 @@ use crate::mutations::Mutation;
 use crate::records::{Record, ShardTotals, ShardUsage, WallTime};
 
 use super::interface::{RecordStore, ShardStore};
-use super::migration::{DatabaseId, ShardPresence, check_distinct, first_database};
+use super::migration::{DatabaseId, ShardPresence, first_database};
 use super::quorum::QuorumStore;
 use super::rows::shard_of_rows;
 
@@ -45,6 +45,8 @@ pub(crate) struct StoreIdentity(pub(crate) i64);
 pub(crate) struct Stores {
     pub(crate) regions: QuorumStore,
     databases: BTreeMap<StoreName, Box<dyn ExternalStore>>,
+    /// The region and the name of this node, for the refusals that other nodes show.
+    pub(crate) node: String,
     pub(super) page_permits: Arc<Semaphore>,
     /// Set when the wait for the format is over: for regional names, then for global ones.
     format_waits: [OnceCell<()>; 2],
@@ -102,6 +104,7 @@ impl Stores {
         Ok(Self {
             regions,
             databases,
+            node: format!("{}/{}", config.node.region, config.node.name),
             page_permits: Arc::new(Semaphore::new(BACKGROUND_PAGES_MAX)),
             format_waits: Default::default(),
             calls_waits: Default::default(),
@@ -141,21 +144,17 @@ impl Stores {
         listed
             .iter()
             .try_for_each(|it| self.database(it).map(drop))?;
-        let (mut found, mut ids) = (Vec::new(), BTreeMap::new());
+        let mut found = Vec::new();
         for (name, database) in &self.databases {
             if !name.is_named() && listed.is_empty() {
                 continue;
             }
             match database.presence(shard).await {
-                Err(_) if Mutation::SkipsSilentDatabase.is_planted() => continue,
+                Err(_) if Mutation::SkipsSilentDatabase.is_planted() => {}
                 presence => found.push((name, presence?)),
             }
-            if listed.contains(name) {
-                ids.insert(name, database.id().await?);
-            }
         }
-        let chosen = check_distinct(ids).and_then(|()| first_database(number, listed, &found));
-        chosen.map_err(SaveError::Failed)
+        first_database(number, listed, &found).map_err(SaveError::Failed)
     }
 
     /// Returns the reason why a new shard that is meant for the database has no store yet. Such a
@@ -295,7 +294,8 @@ impl Stores {
     pub(crate) fn database(&self, name: &StoreName) -> Result<&dyn ExternalStore, SaveError> {
         self.databases.get(name).map(Box::as_ref).ok_or_else(|| {
             SaveError::Failed(format!(
-                "a node's file has no section [{}] for its region; check the name, or add the section",
+                "the file of {} has no section [{}] for its region; check the name, or add the section",
+                self.node,
                 name.section()
             ))
         })

@@ -1,8 +1,8 @@
 //! One name of keyed actors or supervised children on this node: its stores, and its problems.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use quorate::host::Mutex;
@@ -30,6 +30,9 @@ use super::store_rules::StoreRules;
 /// The pause between two looks at the marker of the first shard.
 const FIRST_MARKER_PAUSE: Duration = Duration::from_millis(100);
 
+/// Fails unless these databases are the same for all holders of a name (P4).
+pub(super) type DatabaseComparison = Box<dyn Fn(BTreeSet<StoreName>) -> Storing<()> + Send + Sync>;
+
 /// The parts of a node that its shards use.
 pub(crate) struct NodeStores {
     pub(crate) stores: Arc<Stores>,
@@ -48,6 +51,8 @@ pub(crate) struct HostedName {
     /// Weak, so that a ref which outlives its node does not keep the data directory open.
     node: Weak<NodeStores>,
     pub(super) rules: StoreRules,
+    /// Set as soon as the refs of the holders exist, which is before any shard opens.
+    pub(super) compare_databases: OnceLock<DatabaseComparison>,
     /// Whether this node may hold the shards.
     can_host: bool,
     /// Whether this node holds shards without running their actors (B11).
@@ -74,6 +79,7 @@ impl HostedName {
             couriers: CourierSlots::default(),
             node: Arc::downgrade(node),
             rules,
+            compare_databases: OnceLock::new(),
             can_host,
             is_paused,
             held: Mutex::default(),
@@ -90,6 +96,7 @@ impl HostedName {
             couriers: CourierSlots::default(),
             node: Weak::new(),
             rules: StoreRules::default(),
+            compare_databases: OnceLock::new(),
             can_host: false,
             is_paused: false,
             held: Mutex::default(),
@@ -211,8 +218,9 @@ impl HostedName {
         let mut problems: Vec<_> = problems.into_iter().flatten().collect();
         // Each database logs its own failures.
         for (database, problem) in self.stores().iter().flat_map(|it| it.problems()) {
-            let is_used = |marker: Marker| marker.stores().any(|it| it == database);
-            problems.extend(self.markers().any(is_used).then_some(problem));
+            let has_it = |marker: Marker| marker.stores().any(|it| it == database);
+            let is_used = self.rules.listed.contains(database) || self.markers().any(has_it);
+            problems.extend(is_used.then_some(problem));
         }
         problems
     }
@@ -258,7 +266,11 @@ impl ShardBackend for NodeBackend {
                 return Err(SaveError::Failed(why.to_owned()));
             }
             let shard = (number, &name.shards[number]);
-            name.stores()?.first_database(shard, listed).await
+            let found = name.stores()?.first_database(shard, listed).await?;
+            if let Some(check) = name.compare_databases.get().filter(|_| found.is_some()) {
+                check(listed.iter().cloned().collect()).await?;
+            }
+            Ok(found)
         })
     }
 

@@ -296,15 +296,18 @@ impl Shard {
         self.answer(Box::pin(async { encoded(&usage.await) }), reply);
     }
 
-    /// Returns the id of the database to which a name leads this node.
+    /// Returns the id of the database to which a name leads this node, and the name of the node.
+    /// It does not wait for the shard's stores, because a new shard opens only after that answer.
     pub(crate) fn database_id(&mut self, store: String, reply: ReplyPort<EncodedAnswer>) {
         let name = Arc::clone(&self.name);
-        self.answer_encoded(reply, |_| async move {
+        let answer = async move {
             let store = store
                 .parse()
                 .map_err(|_| SaveError::Failed(format!("no store is called {store:?}")))?;
-            name.stores()?.database(&store)?.id().await
-        });
+            let stores = name.stores()?;
+            encoded(&(stores.database(&store)?.id().await?, &stores.node))
+        };
+        self.spawn(async move { reply.send(answer.await) });
     }
 }
 

@@ -125,13 +125,16 @@ impl StoreRules {
     pub(super) fn difference(&self, marker: &Marker) -> Option<String> {
         let (name, section, store) = (self.label, self.section, &marker.store);
         let (recorded, wanted) = (&marker.confinement, self.confinement(store));
-        let list: Vec<_> = self.listed.iter().map(ToString::to_string).collect();
-        let command = format!("`quorate move-records {name} --to {}`", list.join(","));
+        let command = || {
+            let list: Vec<_> = self.listed.iter().map(ToString::to_string).collect();
+            format!("`quorate move-records {name} --to {}`", list.join(","))
+        };
         if self.is_confined && !recorded.is_confined() {
             Some(format!(
-                "the file confines {name}, and its records in {store} are not confined; run {command}"
+                "the file confines {name}, and its records in {store} are not confined; run {}",
+                command()
             ))
-        } else if !self.listed.contains(store) && (store.is_named() || !list.is_empty()) {
+        } else if !self.listed.contains(store) && (store.is_named() || !self.listed.is_empty()) {
             Some(format!(
                 "{name} has records in {store}, which `databases` of [singletons.{section}] does not \
                  list, so a cluster that is formed anew would not use them; change that key, or use \
@@ -139,8 +142,9 @@ impl StoreRules {
             ))
         } else if *recorded != wanted {
             Some(format!(
-                "{name} is confined to {recorded}, and [{}] is for {wanted}; correct the file, or run {command}",
-                store.section()
+                "{name} is confined to {recorded}, and [{}] is for {wanted}; correct the file, or run {}",
+                store.section(),
+                command()
             ))
         } else {
             None

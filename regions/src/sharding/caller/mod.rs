@@ -7,16 +7,16 @@
 //! - `records`: reads, deletes and moves the records of a name, without their type.
 //! - `cursor`: merges the keys of all shards; `usage` adds up their amounts.
 //! - `retry`: repeats a request while its shard moves; `error` has the reasons why one fails.
-//! - `moves`: takes the shards of a name to other stores.
+//! - `database_ids`: checks that all holders of a name have the same databases.
 
 mod cursor;
+mod database_ids;
 mod error;
 mod key_lookup;
 mod key_redirector;
 mod keyed;
 mod keyed_records;
 mod known_keys;
-mod moves;
 mod places;
 mod records;
 mod ref_names;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use quorate::host::{Mutex, RefName, hide_keys_of, hides_keys_of};
+use quorate::host::{Mutex, RefName, hide_keys_of};
 
 use crate::config::{Config, SingletonScope};
 use crate::id::{NameError, PlaceName, RegionName, ResourceId, ResourceName, Scope, ShardName};
@@ -114,6 +114,7 @@ pub(crate) struct Places<T> {
     /// A name has few places, so a search of this list is faster than a hash.
     placed: Vec<(PlaceName, T)>,
     own: Option<PlaceName>,
+    has_confined: bool,
     has_warned: AtomicBool,
 }
 
@@ -125,6 +126,11 @@ impl<T: Clone> Places<T> {
         mut make: impl FnMut(PlacedName) -> Result<T, E>,
     ) -> Result<Self, E> {
         let (section, own_region) = (config.singleton(name), &config.node.region);
+        let mut has_confined = false;
+        let mut make = |placed: PlacedName| {
+            has_confined |= placed.is_confined;
+            make(placed)
+        };
         let unplaced = config.has_unplaced_keys(name);
         let unplaced = unplaced.then(|| make(PlacedName::unplaced(config, name)));
         let (unplaced, mut placed, mut ranks) = (unplaced.transpose()?, Vec::new(), Vec::new());
@@ -154,6 +160,7 @@ impl<T: Clone> Places<T> {
             unplaced,
             placed,
             own: ranks.into_iter().min().map(|(_, place)| place),
+            has_confined,
             has_warned: AtomicBool::new(false),
         })
     }
@@ -188,7 +195,7 @@ impl<T: Clone> Places<T> {
             if RefNames::region_in(sender).is_some() {
                 return Ok(());
             }
-            if hides_keys_of(self.name) {
+            if self.has_confined {
                 return Err(format!(
                     "{} is confined, so a global actor must name its region with `at` or `send_to_at`",
                     self.name

@@ -1,9 +1,10 @@
 //! The records of one name, without the type of their actor.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use quorate::{ActorRef, CallError, SaveError};
 use serde::de::DeserializeOwned;
 
@@ -11,7 +12,7 @@ use crate::config::StoreName;
 use crate::format;
 use crate::hosting::{ShownEntries, TablePosition, UnsentAnswer, UnsentRequest};
 use crate::id::{ResourceId, shard_of};
-use crate::persistence::{IndexRange, IndexedPage, KeyPage, ShardStorage, ViewedRecord};
+use crate::persistence::{IndexRange, IndexedPage, KeyPage, MoveOrder, ShardStorage, ViewedRecord};
 use crate::records::{Record, ShardUsage};
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::keyed::too_long;
@@ -19,6 +20,7 @@ use crate::sharding::name::HostedName;
 use crate::sharding::shard::{EncodedAnswer, KEY_BYTES_MAX, Refused, Shard};
 use crate::sharding::shown_record::ShownRecord;
 
+use super::database_ids;
 use super::error::{ForgetError, ReadError};
 use super::retry::ask;
 
@@ -31,6 +33,8 @@ pub(crate) struct NamedRecords {
 
 impl NamedRecords {
     pub(crate) fn new(name: Arc<HostedName>, holders: Arc<[ActorRef<Shard>]>) -> Self {
+        let check = database_ids::for_new_shards(Arc::downgrade(&holders));
+        drop(name.compare_databases.set(check));
         Self { name, holders }
     }
 
@@ -175,6 +179,29 @@ impl NamedRecords {
                 .timeout(timeout)
         })
         .await
+    }
+
+    /// Begins the move of each shard that needs one, and returns those that have not arrived.
+    /// After an error, other shards may be moving.
+    pub(crate) async fn move_to(&self, order: &MoveOrder) -> Result<Vec<ShardStorage>, ReadError> {
+        let store_of = |holder: ActorRef<Shard>| async move {
+            let storage = read(|timeout| holder.storage().timeout(timeout)).await;
+            storage.map(|it: ShardStorage| it.store)
+        };
+        let present = try_join_all(self.holders().iter().cloned().map(store_of)).await?;
+        let targets = order.targets(&present);
+        let stores: BTreeSet<_> = present.iter().flatten().chain(&targets).cloned().collect();
+        if stores.iter().any(StoreName::is_named) && !present.iter().flatten().eq(&targets) {
+            database_ids::compare(self.holders(), stores).await?;
+        }
+        let begin = |(holder, to): (ActorRef<Shard>, StoreName)| async move {
+            let stores = vec![to.clone()];
+            let own = MoveOrder { stores, ..*order }.to_string();
+            let storage = read(|timeout| holder.move_records(own.clone()).timeout(timeout)).await?;
+            Ok(Some(storage).filter(|it: &ShardStorage| !it.is_settled_in(&to)))
+        };
+        let begun = join_all(self.holders().iter().cloned().zip(targets).map(begin)).await;
+        begun.into_iter().filter_map(Result::transpose).collect()
     }
 
     pub(super) async fn page(

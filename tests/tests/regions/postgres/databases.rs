@@ -1,6 +1,8 @@
 //! Several named databases, each on a server of its own.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::fs;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
@@ -15,6 +17,7 @@ use crate::databases::{Outcome, REGIONS, assert_refused, confined, quorate, stat
 
 const LIST: &str = "singletons.patients.databases";
 const RECORDS: &str = "SELECT count(*) FROM quorate_records";
+const OPENED: &str = "SELECT count(*) FROM quorate_shards WHERE is_opened AND shard !~ 'rows'";
 
 fn with_servers(config: ConfigBuilder, servers: &[(&str, &Server)]) -> ConfigBuilder {
     // Unoptimised nodes on a busy machine would lose the short leases of a test.
@@ -24,6 +27,26 @@ fn with_servers(config: ConfigBuilder, servers: &[(&str, &Server)]) -> ConfigBui
             .set(&format!("databases.{name}.url_file"), server.file("url"))
             .set(&format!("databases.{name}.timeout"), PATIENCE)
     })
+}
+
+/// Gives the node `other` the URL of another database on a server, and waits until it has a shard.
+async fn mislead(node: &TestNode, other: &TestNode, server: &Server) -> Outcome {
+    server.sql("CREATE DATABASE other").await;
+    let [url, wrong] = ["url", "wrong"].map(|it| server.file(it).display().to_string());
+    let wrong_url = fs::read_to_string(&url)?.replace("/postgres?", "/other?");
+    fs::write(&wrong, wrong_url)?;
+    let file = fs::read_to_string(other.config_file())?;
+    fs::write(other.config_file(), file.replace(&url, &wrong))?;
+    other.leave().await?;
+    other.restart().await?;
+    until("a shard on each node", async || {
+        let shards = node.cluster().status().await?.singletons;
+        let holders = shards.into_iter().filter_map(|it| it.holder);
+        let running = holders.filter(|it| it.is_running).filter_map(|it| it.node);
+        (BTreeSet::from_iter(running).len() == 2).then_some(())
+    })
+    .await;
+    Ok(())
 }
 
 /// Makes visits during some work. None of them may fail.
@@ -76,8 +99,7 @@ async fn a_name_grows_to_three_databases_through_two_kills_and_outlives_its_clus
     };
     under_load(&books, node, growth).await?;
     for (server, shards) in [(&a, "22"), (&b, "21"), (&c, "21")] {
-        let opened = "SELECT count(*) FROM quorate_shards WHERE is_opened AND shard !~ 'rows'";
-        assert_eq!(server.sql(opened).await, [shards]);
+        assert_eq!(server.sql(OPENED).await, [shards]);
     }
     for node in cluster.nodes() {
         node.kill().await;
@@ -100,7 +122,7 @@ async fn a_name_grows_to_three_databases_through_two_kills_and_outlives_its_clus
 #[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn two_names_for_one_database_delete_nothing_and_shards_can_come_back() -> Outcome {
     let (first, b) = tokio::join!(Server::new(), Server::new());
-    std::fs::copy(first.file("url"), first.file("alias"))?;
+    fs::copy(first.file("url"), first.file("alias"))?;
     let configure = |it| {
         with_servers(it, &[("b", &b)])
             .set("postgres.url_file", first.file("url"))
@@ -120,10 +142,10 @@ async fn two_names_for_one_database_delete_nothing_and_shards_can_come_back() ->
 
     // The shards have been in that database, and must not start empty there.
     b.sql("UPDATE quorate_shards SET owner = NULL").await;
-    std::fs::copy(b.file("url"), first.file("url"))?;
+    fs::copy(b.file("url"), first.file("url"))?;
     node.restart().await?;
     status_with(node, "lacks the records").await;
-    std::fs::copy(first.file("alias"), first.file("url"))?;
+    fs::copy(first.file("alias"), first.file("url"))?;
     node.restart().await?;
     books.check(node).await
 }
@@ -140,36 +162,10 @@ async fn no_shard_moves_to_a_database_that_differs_between_nodes_or_is_down() ->
     let cluster =
         TestCluster::start_with(&[("eu-a", 2)], configure, Gate::default().program()).await?;
     let [node, other] = [0, 1].map(|it| cluster.node("eu-a", it));
-    b.sql("CREATE DATABASE other").await;
-    let (url, wrong) = (
-        b.file("url").display().to_string(),
-        b.file("wrong").display().to_string(),
-    );
-    std::fs::write(
-        &wrong,
-        std::fs::read_to_string(&url)?.replace("/postgres?", "/other?"),
-    )?;
-    std::fs::write(
-        other.config_file(),
-        std::fs::read_to_string(other.config_file())?.replace(&url, &wrong),
-    )?;
-    other.leave().await?;
-    other.restart().await?;
-    until("a shard on the other node", async || {
-        let shards = node.cluster().status().await?.singletons;
-        let mut holders = shards.into_iter().filter_map(|it| it.holder);
-        holders
-            .any(|it| it.node.is_some_and(|it| it.as_str() == "n1") && it.is_running)
-            .then_some(())
-    })
-    .await;
-    a.until(
-        "SELECT count(*) FROM quorate_shards WHERE is_opened AND shard !~ 'rows'",
-        "64",
-    )
-    .await;
+    mislead(node, other, &b).await?;
+    a.until(OPENED, "64").await;
     let command = "move-records patients --to a,b";
-    assert_refused(node, command, "b leads the nodes to different databases").await;
+    assert_refused(node, command, "to different databases").await;
     b.kill();
     assert_refused(
         node,
@@ -179,6 +175,94 @@ async fn no_shard_moves_to_a_database_that_differs_between_nodes_or_is_down() ->
     .await;
     status_with(node, "a (64)").await;
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn a_new_name_opens_no_shard_while_a_database_differs_between_nodes() -> Outcome {
+    let (a, b) = tokio::join!(Server::new(), Server::new());
+    // No shard can open before both nodes hold some.
+    a.kill();
+    let configure = |it| {
+        with_servers(it, &[("a", &a), ("b", &b)])
+            .set("databases.a.timeout", "2s")
+            .set(LIST, ["a", "b"])
+    };
+    let cluster =
+        TestCluster::start_with(&[("eu-a", 2)], configure, Gate::default().program()).await?;
+    let [node, other] = [0, 1].map(|it| cluster.node("eu-a", it));
+    mislead(node, other, &b).await?;
+    a.start();
+    let status = status_with(node, "to different databases").await;
+    assert!(status.contains("correct databases.b.url_file"), "{status}");
+    assert_eq!(a.sql(OPENED).await, ["0"]);
+
+    fs::copy(b.file("url"), b.file("wrong"))?;
+    other.leave().await?;
+    other.restart().await?;
+    for server in [&a, &b] {
+        server.until(OPENED, "32").await;
+    }
+    let books = Books::new(None, "w", 8);
+    books.fill(node, 1).await?;
+    books.check(node).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn the_status_names_a_lost_database_while_calls_still_wait_for_it() -> Outcome {
+    let (a, b) = tokio::join!(Server::new(), Server::new());
+    let configure = |it| {
+        with_servers(it, &[("a", &a), ("b", &b)])
+            .set("databases.b.timeout", "10m")
+            .set(LIST, ["a", "b"])
+    };
+    let cluster =
+        TestCluster::start_with(&REGIONS[..1], configure, Gate::default().program()).await?;
+    let (node, books) = (cluster.any_node().await, Books::new(None, "w", 8));
+    books.fill(node, 1).await?;
+    let outage = async {
+        b.kill();
+        let status = status_with(node, "in the database b, PostgreSQL is unavailable").await;
+        assert!(!status.contains("in the database a,"), "{status}");
+        b.start();
+        Ok(())
+    };
+    under_load(&books, node, outage).await?;
+    status_with(node, "All is well").await;
+    books.check(node).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn a_name_whose_database_was_emptied_is_restored_as_the_manual_says() -> Outcome {
+    let (a, b) = tokio::join!(Server::new(), Server::new());
+    let configure = |it| with_servers(it, &[("a", &a), ("b", &b)]).set(LIST, ["a", "b"]);
+    let cluster =
+        TestCluster::start_with(&REGIONS[..1], configure, Gate::default().program()).await?;
+    let (node, books) = (cluster.any_node().await, Books::new(None, "w", 8));
+    books.fill(node, 3).await?;
+    books.check(node).await?;
+    quorate(node, "backup $all").await?;
+    b.sql("TRUNCATE quorate_shards, quorate_records").await;
+    node.restart().await?;
+    status_with(node, "in the database b, PostgreSQL lacks the records").await;
+
+    let page = include_str!("../../../../docs/operate/postgres.md");
+    let section = page
+        .split_once("### The records are lost")
+        .ok_or("no section")?;
+    let statements = section.1.split("```").nth(1).ok_or("no statements")?;
+    b.sql(&statements["sql".len()..].replace("shop/carts", "test/patients"))
+        .await;
+    let restore = "restore $all --name patients --replace --undo $undo --unsent run";
+    b.until(OPENED, "32").await;
+    quorate(node, restore).await?;
+    books.check(node).await?;
+    // The statements have also added the shards of the other database, which can still move here.
+    quorate(node, "move-records patients --to b").await?;
+    assert_eq!(a.sql(RECORDS).await, ["0"]);
+    books.check(node).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

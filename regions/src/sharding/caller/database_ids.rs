@@ -1,0 +1,72 @@
+//! Compares the databases to which the holders of a name are led, before a shard is put into one
+//! (P3, P4). With a wrong URL on one node, no URL would be right for all shards afterwards.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use quorate::{ActorRef, SaveError};
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use crate::config::StoreName;
+use crate::persistence::{DatabaseId, check_distinct};
+use crate::sharding::name::DatabaseComparison;
+use crate::sharding::shard::Shard;
+
+use super::error::ReadError;
+use super::records::read;
+
+/// The time for which the new shards of a node share a failed comparison.
+const FAILURE_LIFETIME: Duration = Duration::from_secs(2);
+
+/// Fails unless each name leads all holders to one database, and no two names to the same.
+pub(super) async fn compare(
+    holders: &[ActorRef<Shard>],
+    mut stores: BTreeSet<StoreName>,
+) -> Result<(), ReadError> {
+    stores.remove(&StoreName::Regions);
+    let mut ids = BTreeMap::new();
+    for store in &stores {
+        let ask = |holder: ActorRef<Shard>| async move {
+            read(|timeout| holder.database_id(store.to_string()).timeout(timeout)).await
+        };
+        let found: Vec<(DatabaseId, String)> =
+            try_join_all(holders.iter().cloned().map(ask)).await?;
+        let (id, node) = &found[0];
+        if let Some((_, other)) = found.iter().find(|it| it.0 != *id) {
+            return Err(ReadError::Store(format!(
+                "{store} leads the nodes {node} and {other} to different databases; correct \
+                 {}.url_file, and restart that node",
+                store.section()
+            )));
+        }
+        ids.insert(store, *id);
+    }
+    check_distinct(ids).map_err(ReadError::Store)
+}
+
+/// Returns the check for the new shards of a name on this node. They share one comparison, which
+/// is repeated only until it has passed.
+pub(super) fn for_new_shards(holders: Weak<[ActorRef<Shard>]>) -> DatabaseComparison {
+    let last = Arc::new(Mutex::new(None::<(Result<(), SaveError>, Instant)>));
+    Box::new(move |listed| {
+        let (holders, last) = (holders.upgrade(), Arc::clone(&last));
+        Box::pin(async move {
+            let mut last = last.lock().await;
+            if let Some((result, at)) = &*last
+                && (result.is_ok() || at.elapsed() < FAILURE_LIFETIME)
+            {
+                return result.clone();
+            }
+            let compared = compare(&holders.ok_or(SaveError::InDoubt)?, listed).await;
+            let result = compared.map_err(|error| match error {
+                ReadError::Store(why) => SaveError::Failed(why),
+                error => SaveError::Failed(error.to_string()),
+            });
+            *last = Some((result.clone(), Instant::now()));
+            result
+        })
+    })
+}
