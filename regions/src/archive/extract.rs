@@ -25,6 +25,7 @@ use super::open_work::OpenWork;
 use super::sources::{MomentSource, common_moment, joint_header, open_needed};
 use crate::backup::client::PROGRESS_EVERY;
 use crate::backup::client::arguments::Selection;
+use crate::backup::client::confined::check_is_within;
 use crate::backup::client::past_time::MomentArguments;
 use crate::backup::format::lines::{Counts, Line, write_line};
 use crate::backup::format::reader::no_temporary;
@@ -81,15 +82,10 @@ pub(crate) async fn extract(
     if file.exists() {
         return Err(format!("{} exists; name a new file", file.display()).into());
     }
-    backup_of(
-        config,
-        moment,
-        selection,
-        *leave_confinement,
-        Some(file),
-        printer,
-    )
-    .await?;
+    if !leave_confinement {
+        check_is_within(config, |it| selection.takes(it), "--leave-confinement")?;
+    }
+    backup_of(config, moment, selection, Some(file), printer).await?;
     printer.good(format_args!(
         "{} is a backup of that moment",
         file.display()
@@ -102,7 +98,6 @@ pub(crate) async fn backup_of(
     config: &Config,
     arguments: &MomentArguments,
     selection: &Selection,
-    leaves_confinement: bool,
     path: Option<&Path>,
     printer: &mut Printer<'_>,
 ) -> Result<File, ArchiveError> {
@@ -113,10 +108,7 @@ pub(crate) async fn backup_of(
         history: arguments.history.as_deref(),
         selection,
     };
-    let (asked, stores) = (
-        wanted.time,
-        open_needed(config, selection, leaves_confinement)?,
-    );
+    let (asked, stores) = (wanted.time, open_needed(config, selection)?);
     let mut sources = common_moment(config, stores, wanted).await?;
     let header = joint_header(config, selection, &sources)?;
     let taken = header.began_at;

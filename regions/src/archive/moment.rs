@@ -43,12 +43,11 @@ struct HistoryOffer<'a> {
 }
 
 impl WantedMoment<'_> {
-    /// Chooses a moment of the selected `names`. An empty archive is reported before wrong names.
-    pub(super) fn choose(
+    /// Returns the histories that may have the moment, of which there is at least one.
+    pub(super) fn histories<'a>(
         &self,
-        catalogs: &[Catalog],
-        names: Result<BTreeSet<String>, String>,
-    ) -> Result<ChosenMoment, String> {
+        catalogs: &'a [Catalog],
+    ) -> Result<Vec<&'a Catalog>, String> {
         let catalogs = catalogs
             .iter()
             .filter(|it| self.history.is_none_or(|name| it.history == name));
@@ -56,8 +55,16 @@ impl WantedMoment<'_> {
         if catalogs.is_empty() {
             return Err("the archive is empty, or has no such history; check archive.url, and see `quorate archive verify`".to_owned());
         }
-        let names = names?;
-        let offers: Vec<_> = catalogs.iter().map(|it| self.offer(it, &names)).collect();
+        Ok(catalogs)
+    }
+
+    /// Chooses a moment of the selected `names` in one of these histories.
+    pub(super) fn choose(
+        &self,
+        catalogs: &[&Catalog],
+        names: &BTreeSet<String>,
+    ) -> Result<ChosenMoment, String> {
+        let offers: Vec<_> = catalogs.iter().map(|it| self.offer(it, names)).collect();
         let mut fitting: Vec<_> = offers
             .iter()
             .filter_map(|it| Some((it.best()?, it)))

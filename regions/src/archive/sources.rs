@@ -7,7 +7,7 @@ use super::catalog::Catalog;
 use super::moment::{ChosenMoment, WantedMoment};
 use super::{ArchiveError, ArchiveStore};
 use crate::backup::client::arguments::Selection;
-use crate::backup::client::confined::{check_is_within, confined_place};
+use crate::backup::client::confined::confined_place;
 use crate::backup::format::lines::FileHeader;
 use crate::config::Config;
 use crate::records::WallTime;
@@ -26,17 +26,9 @@ pub(super) struct MomentSource {
 pub(super) fn open_needed(
     config: &Config,
     selection: &Selection,
-    leaves_confinement: bool,
 ) -> Result<Vec<Arc<ArchiveStore>>, String> {
     let confined = config.confined().keys().filter(|it| selection.takes(it));
-    let confined: BTreeSet<_> = confined.cloned().collect();
-    if !leaves_confinement {
-        check_is_within(config, &confined)?;
-    }
-    let mut places: BTreeSet<_> = confined
-        .iter()
-        .map(|it| confined_place(config, it))
-        .collect();
+    let mut places: BTreeSet<_> = confined.map(|it| confined_place(config, it)).collect();
     let typed = &selection.names;
     let has_others =
         typed.is_empty() || typed.iter().any(|it| confined_place(config, it).is_none());
@@ -65,7 +57,7 @@ pub(super) async fn common_moment(
     let own = |store: &ArchiveStore| {
         let mut names = names.clone()?;
         names.retain(|it| confined_place(config, it) == store.place.as_ref());
-        Ok(names)
+        Ok::<_, String>(names)
     };
     // The common archive is not needed if all places of the selected names are confined.
     if archives.len() > 1 && !archives[0].0.is_empty() && own(&archives[0].1)?.is_empty() {
@@ -88,7 +80,10 @@ pub(super) async fn common_moment(
         let mut moments = Vec::new();
         for (catalogs, store) in &archives {
             let of_store = |why| store.about(why);
-            let mut moment = wanted.choose(catalogs, own(store)).map_err(of_store)?;
+            // An empty archive is reported before the names that it lacks.
+            let histories = wanted.histories(catalogs).map_err(of_store)?;
+            let moment = own(store).and_then(|names| wanted.choose(&histories, &names));
+            let mut moment = moment.map_err(of_store)?;
             moment.remark = moment.remark.map(of_store);
             moments.push(moment);
         }

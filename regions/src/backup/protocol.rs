@@ -67,11 +67,11 @@ pub(crate) enum BackupRequest {
     From(CommandOrigin, Vec<u8>),
 }
 
-/// The region in the file of a command, and whether it has the option `--leave-confinement`.
+/// The region in the file of a command, and whether its operator lets it read other regions' data.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct CommandOrigin {
     pub(crate) region: String,
-    pub(crate) leaves_confinement: bool,
+    pub(crate) reads_abroad: bool,
     /// The names that its file confines.
     pub(crate) confined: BTreeSet<String>,
 }

@@ -12,6 +12,7 @@ use super::cluster::connect;
 use crate::Config;
 use crate::archive::extract;
 use crate::backup::client::arguments::{BackupArguments, RestoreArguments, Selection};
+use crate::backup::client::confined::check_is_within;
 use crate::backup::client::holders::Holders;
 use crate::backup::client::{contents, export, restore, take};
 use crate::backup::format::is_standard;
@@ -95,12 +96,8 @@ async fn outcome(
             archive::outcome(command, loaded(config, printer)?, printer).await?
         }
         BackupCommand::Restore(arguments) => {
-            let holders = holders(
-                loaded(config, printer)?,
-                arguments.leave_confinement,
-                printer,
-            )
-            .await?;
+            let config = loaded(config, printer)?;
+            let holders = holders(config, arguments.reads_abroad(), printer).await?;
             let restored = match arguments.moment.at {
                 Some(_) => restore_moment(&holders, arguments, printer).await,
                 None => restore::restore(&holders, arguments, printer).await,
@@ -117,8 +114,11 @@ async fn restore_moment(
     printer: &mut Printer<'_>,
 ) -> Result<(), String> {
     let (moment, selection) = (&arguments.moment, &arguments.selection);
-    let leaves = arguments.leave_confinement;
-    let file = extract::backup_of(&holders.config, moment, selection, leaves, None, printer).await;
+    if !arguments.reads_abroad() {
+        check_is_within(&holders.config, |it| selection.takes(it), "--read-abroad")
+            .map_err(restore::unchanged)?;
+    }
+    let file = extract::backup_of(&holders.config, moment, selection, None, printer).await;
     let file = file.map_err(|why| restore::unchanged(why.into()))?;
     restore::restore_file(holders, arguments, file, printer).await
 }
@@ -129,12 +129,12 @@ fn loaded(config: Result<Config, ConfigError>, printer: &mut Printer<'_>) -> Res
 
 pub(super) async fn holders(
     config: Config,
-    leaves_confinement: bool,
+    reads_abroad: bool,
     printer: &mut Printer<'_>,
 ) -> Result<Arc<Holders>, Exit> {
     Ok(Holders::new(
         connect(&config, printer).await?,
         config,
-        leaves_confinement,
+        reads_abroad,
     ))
 }

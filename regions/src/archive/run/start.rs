@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::follow::{cluster_facts, wanted_names};
 use super::{ArchiverState, REVIEW_EVERY};
@@ -17,6 +18,9 @@ use crate::backup::protocol::{BackupError, BackupRequest};
 use crate::id::hash;
 use crate::records::WallTime;
 use crate::terminal::Printer;
+
+/// The longest wait for the first holders of a cluster that has just formed.
+const HOLDERS_WAIT: Duration = Duration::from_secs(30);
 
 pub(super) async fn check(
     holders: &Holders,
@@ -52,7 +56,16 @@ pub(super) async fn check(
         .map(|(name, it)| (name.clone(), it.0))
         .collect();
     known.retain(|name, _| last.is_some_and(|it| coverage.has_name_at(name, it)));
-    let names = wanted_names(holders, arguments, (&survey, &regions), &known)?;
+    let deadline = Instant::now() + HOLDERS_WAIT;
+    let names = loop {
+        match wanted_names(holders, arguments, (&survey, &regions), &known) {
+            Err(_) if has_unheld_name(&survey) && Instant::now() < deadline => {
+                sleep(REVIEW_EVERY).await;
+                survey = holders.survey().await;
+            }
+            names => break names?,
+        }
+    };
     for name in known.keys().filter(|it| !names.contains_key(*it)) {
         printer.line(format_args!("warning: {name} is not archived any more"));
     }
@@ -91,6 +104,12 @@ async fn check_nodes(survey: &ClusterData) -> Result<(), String> {
     Err(format!(
         "each node needs this release of Quorate, and the section [archive] in its file; upgrade these nodes first, and then add the section:{refusals}"
     ))
+}
+
+/// Returns whether the nodes can run a name of which none holds a part.
+fn has_unheld_name(survey: &ClusterData) -> bool {
+    let names = || survey.answers().flat_map(|(_, it)| &it.names);
+    names().any(|(name, _)| names().all(|(other, it)| other != name || it.held.is_empty()))
 }
 
 fn is_paused(survey: &ClusterData) -> bool {

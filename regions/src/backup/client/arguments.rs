@@ -105,9 +105,12 @@ pub(crate) struct RestoreArguments {
     /// Also restore values that the program of the nodes cannot read
     #[arg(long)]
     pub(super) force: bool,
-    /// Let the data of confined places leave their regions
+    /// Read confined places outside of their regions, but restore each only within them
     #[arg(long)]
-    pub(crate) leave_confinement: bool,
+    read_abroad: bool,
+    /// Let the data of confined places leave their regions, also into a place that is not confined
+    #[arg(long)]
+    pub(super) leave_confinement: bool,
     /// Check everything, count what would be replaced and deleted, and write nothing
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -123,6 +126,13 @@ pub(crate) struct RestoreArguments {
 pub(super) enum PendingWork {
     Run,
     Drop,
+}
+
+impl RestoreArguments {
+    /// Returns whether the command may read a confined place outside of its regions (J5).
+    pub(crate) fn reads_abroad(&self) -> bool {
+        self.read_abroad || self.leave_confinement
+    }
 }
 
 fn pause_limit(text: &str) -> Result<Duration, String> {

@@ -1,7 +1,5 @@
 //! Keeps the commands from taking the data of a confined place elsewhere (J2, J5). Pure code.
 
-use std::collections::BTreeSet;
-
 use super::selection::{bare, means};
 use crate::config::Config;
 use crate::id::PlaceName;
@@ -13,13 +11,18 @@ pub(crate) fn confined_place<'a>(config: &'a Config, typed: &str) -> Option<&'a 
     Some(&found.place)
 }
 
-/// Fails if a command with this file would read one of these names outside of its regions.
-pub(crate) fn check_is_within(config: &Config, names: &BTreeSet<String>) -> Result<(), String> {
+/// Fails if a command with this file would read a chosen name outside of its regions. `option` is
+/// the way to allow that.
+pub(crate) fn check_is_within(
+    config: &Config,
+    is_chosen: impl Fn(&str) -> bool,
+    option: &str,
+) -> Result<(), String> {
     let (region, mut confined) = (config.node.region.as_str(), config.confined().iter());
-    match confined.find(|(name, it)| names.contains(*name) && !it.confinement.allows(region)) {
+    match confined.find(|(name, it)| is_chosen(name) && !it.confinement.allows(region)) {
         Some((name, it)) => Err(format!(
             "{name} is confined to {}, and this command has the file of a node in {region}; leave \
-             it out with --skip {name} and take it there, or allow this with --leave-confinement",
+             it out with --skip {name} and take it there, or allow this with {option}",
             it.confinement
         )),
         None => Ok(()),

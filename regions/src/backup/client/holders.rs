@@ -86,12 +86,12 @@ struct CommandRun {
 pub(super) struct Failures(Option<Instant>, u32);
 
 impl Holders {
-    pub(crate) fn new(client: Client, config: Config, leaves_confinement: bool) -> Arc<Self> {
+    pub(crate) fn new(client: Client, config: Config, reads_abroad: bool) -> Arc<Self> {
         let run = Arc::new(CommandRun {
             number: random::u64(),
             origin: CommandOrigin {
                 region: config.node.region.to_string(),
-                leaves_confinement,
+                reads_abroad,
                 confined: config.confined().keys().cloned().collect(),
             },
         });

@@ -78,7 +78,11 @@ pub(crate) async fn backup(
         .scope
         .choose(&arguments.selection, &all, &holders.config)?;
     if !arguments.leave_confinement {
-        check_is_within(&holders.config, &chosen)?;
+        check_is_within(
+            &holders.config,
+            |it| chosen.contains(it),
+            "--leave-confinement",
+        )?;
     }
     let mut names = BTreeMap::new();
     for name in &chosen {

@@ -10,17 +10,21 @@ impl NodeBackups {
         origin: Option<&CommandOrigin>,
         request: &BackupRequest,
     ) -> Result<(), BackupError> {
-        if origin.is_some_and(|it| it.leaves_confinement) {
-            return Ok(());
-        }
         for (name, read) in self.confined.iter().filter(|it| request.reads(it.0)) {
             let confinement = &read.confinement;
-            let Some(origin) = origin.filter(|it| confinement.allows(&it.region)) else {
+            let Some(origin) = origin else {
                 return Err(BackupError::Refused(format!(
                     "{name} is confined to {confinement}, and only a command there gets it; start \
                      the command with the present file and release of the nodes"
                 )));
             };
+            if !origin.reads_abroad && !confinement.allows(&origin.region) {
+                return Err(BackupError::Refused(format!(
+                    "{name} is confined to {confinement}, and the command has the file of a node \
+                     in {}; run it there, or give a restore the option --read-abroad",
+                    origin.region
+                )));
+            }
             // A command with an older file would silently leave a newly confined name out.
             let mut others = self.confined.iter().filter(|it| it.1.place == read.place);
             if let Some((new, _)) = others.find(|it| !origin.confined.contains(it.0)) {

@@ -6,7 +6,10 @@ use tempfile::TempDir;
 use tokio::time::sleep;
 
 use super::clinic::{Books, Gate, PATIENTS};
-use super::{Outcome, REGIONS, SECOND, assert_refused, confined, quorate, simulate, status_with};
+use super::{
+    Outcome, REGIONS, SECOND, assert_refused, confined, edit_files, placed, quorate, quorate_with,
+    restart_all, simulate, status_with,
+};
 
 /// The common archive, and perhaps that of the place `eu`.
 pub(super) struct Archives {
@@ -99,7 +102,12 @@ fn all_archives_are_restored_at_their_newest_common_moment() {
         let partial = format!("{restore} --skip patients@eu --dry-run");
         assert_refused(us, &partial, "this restore lacks global/patients@eu").await;
         quorate(us, &format!("{partial} --unsent run")).await?;
-        let restored = quorate(eu, restore).await?;
+        let verified = quorate(eu, "archive verify --place eu").await?;
+        let history = verified
+            .split([' ', '/', ':', '\n'])
+            .find(|it| it.starts_with("test-"));
+        let history = history.ok_or(verified.as_str())?;
+        let restored = quorate(eu, &format!("{restore} --history {history}")).await?;
         assert!(restored.contains("deleted 4 actors"), "{restored}");
         for books in &books {
             books.check(us).await?;
@@ -137,5 +145,115 @@ fn no_message_in_another_archive_brings_an_erased_key_back() {
             Ok(())
         };
         archives.during(&cluster, erasure).await
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn the_places_of_two_countries_are_restored_together_and_stay_confined() {
+    simulate(async || {
+        let key = TempDir::new()?;
+        let configure = |config| {
+            let config = confined(config, "patients").set("databases.us.regions", ["us"]);
+            [("eu", "src"), ("us", "tests")]
+                .into_iter()
+                .fold(config, |config, (place, url)| {
+                    config.set(&format!("archives.{place}.url"), url).set(
+                        &format!("archives.{place}.key_file"),
+                        key.path().join(place),
+                    )
+                })
+        };
+        for place in ["eu", "us"] {
+            std::fs::write(key.path().join(place), place.repeat(16))?;
+        }
+        let cluster =
+            TestCluster::start_with(&REGIONS, configure, Gate::default().program()).await?;
+        let [eu, us] = ["eu-a", "us"].map(|it| cluster.node(it, 0));
+        let books = ["eu", "us"].map(|it| Books::new(Some(it), it, 4));
+        let visits = async {
+            for books in &books {
+                books.fill(us, 2).await?;
+            }
+            sleep(20 * SECOND).await;
+            Outcome::Ok(())
+        };
+        // The archivers start before any shard has a holder.
+        tokio::select! {
+            ended = quorate(eu, "archive run --place eu") => panic!("{ended:?}"),
+            ended = quorate(us, "archive run --place us") => panic!("{ended:?}"),
+            done = Box::pin(visits) => done?,
+        }
+        for (node, place) in [(eu, "eu"), (us, "us")] {
+            quorate(
+                node,
+                &format!("forget patients@{place} key-{place}-0 --yes"),
+            )
+            .await?;
+        }
+
+        let restore = "restore --at latest --replace --prune --undo $undo";
+        assert_refused(eu, &format!("{restore} --all"), "with --read-abroad").await;
+        let rename = "--name patients@us --rename patients@us=patients@eu --unsent drop";
+        let refused = format!("{restore} --read-abroad {rename}");
+        assert_refused(eu, &refused, "allow that with --leave-confinement").await;
+        quorate(eu, &format!("{restore} --read-abroad --all")).await?;
+        for books in &books {
+            books.check(us).await?;
+        }
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn the_common_archive_gets_nothing_of_a_place_from_its_confinement_on() {
+    simulate(async || {
+        let mut archives = Archives::new(false)?;
+        let configure = |it| archives.add_to(placed(it, "patients"));
+        let cluster =
+            TestCluster::start_with(&REGIONS, configure, Gate::default().program()).await?;
+        cluster.settle().await?;
+        let [eu, us] = ["eu-a", "us"].map(|it| cluster.node(it, 0));
+        let old_file = us.config_file().with_file_name("old.toml");
+        std::fs::copy(us.config_file(), &old_file)?;
+        let visits = async |word| {
+            Books::new(Some("eu"), word, 4).fill(us, 1).await?;
+            sleep(20 * SECOND).await;
+            Outcome::Ok(())
+        };
+        archives.during(&cluster, visits("early")).await?;
+        let export = async |name: &str| {
+            let extract = format!("archive extract --at latest ${name}");
+            quorate_with(&old_file, &extract).await?;
+            quorate(us, &format!("export ${name}")).await
+        };
+
+        let lines = format!(
+            "singletons.patients.databases = {{ eu = ['eu'], us = ['regions'] }}
+             archives.eu = {{ url = 'tests', key_file = '{}' }}",
+            archives.keys.path().join("eu").display()
+        );
+        edit_files(&cluster, "singletons.patients.databases", &lines)?;
+        restart_all(&cluster).await?;
+        quorate(eu, "move-records patients@eu --to eu").await?;
+        let refusal = async {
+            visits("late").await?;
+            Outcome::Ok(status_with(us, "start the command with the present file").await)
+        };
+        tokio::select! {
+            ended = quorate_with(&old_file, "archive run") => panic!("{ended:?}"),
+            status = Box::pin(refusal) => drop(status?),
+        }
+        let before = export("before").await?;
+        assert!(before.contains("state-early") && !before.contains("late"));
+
+        archives.has_place = true;
+        archives.during(&cluster, visits("last")).await?;
+        assert!(!export("after").await?.contains("key-"));
+        quorate(eu, "archive extract --at latest $both").await?;
+        let both = quorate(eu, "export $both").await?;
+        assert!(["early", "late", "last"].iter().all(|it| both.contains(it)));
+        Ok(())
     });
 }
