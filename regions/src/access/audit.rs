@@ -1,7 +1,7 @@
 //! The audit log: one line for each command that reads users' data or changes something, and for
 //! each refusal (Z6). A line has neither a state nor the text of an error, which may quote one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,8 +10,6 @@ use tokio::time::Instant;
 
 use super::principal::Principal;
 use super::role::Right;
-use crate::config::Config;
-use crate::id::label_of;
 
 /// The time within which equal lines of one session are merged, and refusals are counted.
 const WINDOW: Duration = Duration::from_mins(1);
@@ -66,7 +64,7 @@ impl AuditedAction {
 
     /// Returns the key and the detail, unless they may be of a place outside of this region (J4).
     fn shown(&self, by: &Principal) -> (Option<&str>, Option<&str>) {
-        if self.key.is_some() && by.foreign.contains(&label_of(&self.name)) {
+        if self.key.is_some() && !by.keys.allows(&self.name) {
             return (Some("(confined)"), None);
         }
         (self.key.as_deref(), self.detail.as_deref())
@@ -164,20 +162,6 @@ impl Drop for AuditEntry {
             );
         }
     }
-}
-
-/// Returns each word by which an operator may mean a place that is confined to other regions.
-pub(super) fn foreign_names(config: &Config) -> BTreeSet<String> {
-    let mut words = BTreeSet::new();
-    for (name, it) in config.confined() {
-        if !it.confinement.allows(config.node.region.as_str()) {
-            let bare = name.split(['/', '@']).nth(1).unwrap_or_default();
-            words.extend([name.clone(), format!("{bare}@{}", it.place)]);
-            // Without its region, a regional name is that of this node.
-            words.extend(name.contains('@').then(|| bare.to_owned()));
-        }
-    }
-    words
 }
 
 /// The recent lines of one session.

@@ -5,12 +5,13 @@
 //! - `role`: the roles, and the rights of each.
 //! - `methods`: the right that each method of an internal actor needs.
 //! - `principal`: one session or HTTP request with its credential. All refusals are decided there.
-//! - `audit`: the lines of the audit log.
+//! - `audit`: the lines of the audit log; `audited_keys` keeps the keys of other regions out.
 //! - `file`: the access file; `token` reads its tokens, and `watched` reads both again.
 //! - `in_use`: the ends of the credentials that have had sessions lately.
 //! - `revocations`: the names that the file of each member revokes; `saved` keeps them on disk.
 
 mod audit;
+mod audited_keys;
 mod file;
 mod in_use;
 mod methods;
@@ -22,6 +23,7 @@ mod token;
 mod watched;
 
 pub(crate) use self::audit::{AuditEntry, AuditResult, AuditedAction};
+pub(crate) use self::audited_keys::AuditedKeys;
 pub(crate) use self::file::{AccessRules, matches_dns_name};
 pub(crate) use self::in_use::CredentialUse;
 pub(crate) use self::principal::{ANONYMOUS, Principal};

@@ -2,7 +2,6 @@
 //! right is decided here (Z2).
 
 use std::any::Any;
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -10,6 +9,7 @@ use quorate::ReplyPort;
 use quorate::host::{AccessKind, ActorAccess, SessionGuard, guard_of};
 
 use super::audit::{AuditedAction, RefusalLines, SessionLines};
+use super::audited_keys::AuditedKeys;
 use super::methods::{internal_type, right_of};
 use super::role::{AccessRole, Right, RoleGrant};
 use crate::id::ShardName;
@@ -25,8 +25,7 @@ pub(crate) struct Principal {
     pub(super) address: SocketAddr,
     pub(super) lines: SessionLines,
     refusals: Arc<RefusalLines>,
-    /// The names whose keys this node's log must not have.
-    pub(super) foreign: Arc<BTreeSet<String>>,
+    pub(super) keys: Arc<AuditedKeys>,
 }
 
 impl Principal {
@@ -35,7 +34,7 @@ impl Principal {
         grant: Option<RoleGrant>,
         address: SocketAddr,
         refusals: Arc<RefusalLines>,
-        foreign: Arc<BTreeSet<String>>,
+        keys: Arc<AuditedKeys>,
     ) -> Self {
         Self {
             credential,
@@ -43,7 +42,7 @@ impl Principal {
             address,
             lines: SessionLines::default(),
             refusals,
-            foreign,
+            keys,
         }
     }
 

@@ -1,7 +1,6 @@
 //! [`WatchedAccess`]: the access file and the HTTP tokens of a node, which are read again while it
 //! runs (Z5), and the revocations that it has heard of (Z8).
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,6 +11,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::audit::RefusalLines;
+use super::audited_keys::AuditedKeys;
 use super::file::{AccessFile, AccessRules, is_among};
 use super::in_use::{CredentialUse, CredentialsInUse};
 use super::principal::Principal;
@@ -32,7 +32,7 @@ pub(crate) struct WatchedAccess {
     saved: Arc<SavedRevocations>,
     known: watch::Receiver<Arc<KnownRevocations>>,
     refusals: Arc<RefusalLines>,
-    foreign: Arc<BTreeSet<String>>,
+    pub(crate) keys: Arc<AuditedKeys>,
     in_use: Arc<Mutex<CredentialsInUse>>,
     http_problem: Arc<Mutex<Option<String>>>,
     /// The time for which the certificate of the HTTP server was valid at its last reading.
@@ -71,7 +71,7 @@ impl WatchedAccess {
         let own = format!("{}/{}", config.node.region, config.node.name);
         let saved = spawn_disk_work(move || SavedRevocations::open(dir, own)).await;
         let mut without_files = Self::with(saved.map_err(|error| error.to_string())?);
-        without_files.foreign = Arc::new(super::audit::foreign_names(config));
+        without_files.keys = Arc::new(AuditedKeys::new(config));
         if paths.file.is_none() && paths.own_token.is_none() {
             return Ok(without_files);
         }
@@ -94,7 +94,7 @@ impl WatchedAccess {
             known: saved.known.subscribe(),
             saved: Arc::new(saved),
             refusals: Arc::default(),
-            foreign: Arc::default(),
+            keys: Arc::default(),
             in_use: Arc::default(),
             http_problem: Arc::default(),
             http_valid_for: Arc::default(),
@@ -254,7 +254,7 @@ impl WatchedAccess {
             grant,
             address,
             refusals,
-            Arc::clone(&self.foreign),
+            Arc::clone(&self.keys),
         ))
     }
 }

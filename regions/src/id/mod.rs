@@ -17,10 +17,8 @@ pub(crate) use attachment::{AttachedText, Attachment};
 pub(crate) use hash::{TextHash, hash, hash_bytes, mix};
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
 pub(crate) use name::{DatabaseName, PlaceName};
-#[cfg(feature = "admin")]
-pub(crate) use shard::short;
 pub(crate) use shard::{
-    Part, SHARDS, ShardName, ShardSets, label_of, name_of, shard_of, unsharded,
+    Part, SHARDS, ShardName, ShardSets, label_of, name_of, shard_of, short, unsharded,
 };
 
 /// Number of bits in a [`Ballot`] below the configuration version.

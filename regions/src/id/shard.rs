@@ -129,7 +129,6 @@ pub(crate) fn name_of(resource: &ResourceId) -> String {
 }
 
 /// Returns a name without its scope.
-#[cfg(feature = "admin")]
 pub(crate) fn short(name: &str) -> &str {
     name.rsplit('/').next().unwrap_or(name)
 }

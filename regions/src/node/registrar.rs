@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use quorate::{Actor, ChildSpec, Name, System};
 
+use crate::access::AuditedKeys;
 use crate::config::Config;
 use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::{ResourceId, ResourceName};
@@ -29,6 +30,7 @@ pub(super) type MakeShardFactory =
 pub(super) struct Registrar<'a> {
     config: &'a Config,
     confined: ConfinedByProgram,
+    audited: Arc<AuditedKeys>,
     locator: Locator,
     pub(super) system: System,
     pub(super) older: OlderArguments,
@@ -59,6 +61,7 @@ impl<'a> Registrar<'a> {
         Self {
             config,
             confined,
+            audited: Arc::clone(&node.access.keys),
             locator: Locator::new(&node.app_sessions, node.regions.regions().clone()),
             system: node.app.clone(),
             older,
@@ -85,6 +88,7 @@ impl<'a> Registrar<'a> {
             return Err(JoinError::PlacesOfSingleton(text));
         }
         let refs = Places::new(self.config, text, |placed| {
+            self.allow_audit(&placed);
             if placed.is_foreign(self.config) {
                 return self.locator.singleton(&placed, &self.system);
             }
@@ -110,12 +114,22 @@ impl<'a> Registrar<'a> {
         actors: &MakeShardFactory,
     ) -> Result<Places<Arc<KeyedName>>, JoinError> {
         Places::new(self.config, name, |placed| {
+            self.allow_audit(&placed);
             if placed.is_foreign(self.config) {
                 return self.locator.keyed(&placed, &self.system);
             }
             let records = self.add_shards(&placed, actors(self, &placed).as_ref())?;
             Ok(KeyedName::new(&placed, records, self.system.clone()))
         })
+    }
+
+    /// Lets the audit log have the keys of a name, unless it is confined to other regions (J4).
+    fn allow_audit(&self, placed: &PlacedName) {
+        let name = format!("{}/{}", placed.scope, placed.label);
+        let confined = self.config.confined().get(&name);
+        if confined.is_none_or(|it| it.confinement.allows(self.config.node.region.as_str())) {
+            self.audited.allow(&name);
+        }
     }
 
     fn add_shards(

@@ -134,6 +134,7 @@ impl Replay {
         }
         let ((was, old_target), (is, target)) = (known.kind.words(), kind.words());
         if (was, old_target) != (is, target) {
+            let [old_target, target] = [old_target, target].map(without_confined_key);
             return Err(format!(
                 "the step {name:?} was `{was} {old_target}`, and is now `{is} {target}`"
             ));
@@ -317,5 +318,15 @@ impl Replay {
             HistoryEvent::CancelRequested => self.cancel = self.cancel.or(Some(at)),
             _ => {}
         }
+    }
+}
+
+/// Returns the target of a step for a stall, which all regions see. It lacks a confined key (J4).
+fn without_confined_key(target: &str) -> String {
+    match (target.split_once('['), target.rsplit_once(']')) {
+        (Some((name, _)), Some((_, method))) if quorate::host::hides_keys_of(name) => {
+            format!("{name}[…]{method}")
+        }
+        _ => target.to_owned(),
     }
 }

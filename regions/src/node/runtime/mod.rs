@@ -94,7 +94,7 @@ pub(crate) struct NodeRuntime {
     pub(super) workflows: Vec<crate::sharding::KeyedActors<crate::workflow::WorkflowActor>>,
     pub(crate) replica: OwnReplica,
     disk: Arc<OwnDisk>,
-    access: WatchedAccess,
+    pub(super) access: WatchedAccess,
     controller_failed: watch::Receiver<Option<Arc<StartError>>>,
     pub(super) controller: mpsc::Sender<ControllerInput>,
     /// The reason why certificates keep this node from its cluster.

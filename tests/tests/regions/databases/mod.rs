@@ -13,6 +13,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use metrics_exporter_prometheus::PrometheusBuilder;
 use quorate::testing::{Simulation, SimulationError};
 use quorate_regions::cli::{self, Exit};
 use quorate_regions::config::ConfigBuilder;
@@ -24,6 +25,8 @@ const SECOND: Duration = Duration::from_secs(1);
 pub(crate) const REGIONS: [(&str, usize); 3] = [("eu-a", 1), ("eu-b", 1), ("us", 1)];
 
 fn simulate(scenario: impl AsyncFn() -> Outcome + Sync) {
+    // The first recorder of a process calibrates a clock, for which it needs the real time.
+    drop(PrometheusBuilder::new().build_recorder());
     Simulation::new()
         .seeds(1)
         .replays(0)

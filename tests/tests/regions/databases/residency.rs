@@ -5,7 +5,9 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
+use metrics_exporter_prometheus::PrometheusBuilder;
 use quorate::host::world::SimulatedHost;
+use quorate_regions::ClusterSupervisor;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
@@ -20,12 +22,13 @@ use super::{
 };
 
 const WORD: &str = "zebra";
-const KINDS: [&str; 8] = [
-    "key", "state", "entry", "index", "message", "effect", "once", "flow",
+const KINDS: [&str; 10] = [
+    "key", "state", "entry", "index", "message", "effect", "once", "flow", "child", "argument",
 ];
 const LISTS: &str = "singletons.patients.databases";
 
 static INTAKES: Workflow<String> = Workflow::new("intakes");
+static WARDS: Name<ClusterSupervisor<Desk, String>> = Name::new("wards");
 
 thread_local! {
     static AMERICAN_HOST: Cell<Option<SimulatedHost>> = const { Cell::new(None) };
@@ -53,18 +56,23 @@ fn unaware_file(node: &TestNode) -> Outcome<PathBuf> {
 async fn american_traces(
     configure: fn(ConfigBuilder, &str) -> ConfigBuilder,
     is_confined: bool,
-) -> Outcome<[(&'static str, String); 6]> {
+) -> Outcome<[(&'static str, String); 7]> {
     let log = tracing_subscriber::fmt().with_max_level(tracing::Level::DEBUG);
     let _log = tracing::subscriber::set_default(log.with_writer(|| AmericanLog).finish());
+    let metrics = PrometheusBuilder::new().install_recorder()?;
     let (gate, archives) = (Gate::default(), Archives::new(is_confined)?);
     let clinic = gate.program();
     let program = move |node: ClusterBuilder| {
         if node.config().node.region.as_str() == "us" {
             AMERICAN_HOST.set(SimulatedHost::current());
         }
-        clinic(node).workflow(INTAKES, intake)
+        let wards = |_: &str, _: String| Desk::spec();
+        clinic(node)
+            .workflow(INTAKES, intake)
+            .supervisor(WARDS, wards)
     };
-    let configure = |it| archives.add_to(configure(configure(it, "patients"), "intakes"));
+    let names = ["patients", "intakes", "wards"];
+    let configure = |it| archives.add_to(names.into_iter().fold(it, configure));
     let cluster = TestCluster::start_with(&REGIONS, configure, program).await?;
     cluster.settle().await?;
     let (us, books) = (cluster.node("us", 0), Books::new(Some("eu"), WORD, 4));
@@ -73,6 +81,10 @@ async fn american_traces(
         let flow = us.workflows(INTAKES).at("eu").get("flow-zebra");
         flow.start("key-zebra".to_owned()).await??;
         assert_eq!(flow.outcome().await?, WorkflowOutcome::Done(()));
+        let wards = us.supervisor(WARDS).at("eu");
+        wards
+            .start("child-zebra", "argument-zebra".to_owned())
+            .await?;
         gate.set_closed(true);
         books.fill(us, 3).await?;
         cluster.kill("eu-a").await;
@@ -85,6 +97,10 @@ async fn american_traces(
                 .await?
                 .contains("state-zebra")
         );
+        for mistyped in ["patients", "patient", "patients@eur", "patients/eu"] {
+            assert_refused(us, &format!("state {mistyped} key-zebra-0"), "no such name").await;
+        }
+        quorate(us, "state patients@us key-other-0").await?;
         let status = status_with(us, "until").await;
         cluster.restart("eu-a").await?;
         sleep(20 * SECOND).await;
@@ -107,6 +123,7 @@ async fn american_traces(
         ("database", text(database)),
         ("log", text(AMERICAN_LOG.take())),
         ("status", status),
+        ("metrics", metrics.render()),
         ("backup", quorate(us, "export --replies $backup").await?),
         ("archive", quorate(us, "export --replies $moment").await?),
     ])
@@ -120,6 +137,7 @@ fn no_planted_word_leaves_a_confined_place() {
             let leak = text.split(['\n', '\0']).find(|it| it.contains(WORD));
             assert_eq!(leak, None, "in the {source}");
             assert!(!text.is_empty(), "the {source} is empty");
+            assert!(source != "log" || text.contains("key-other-0"));
         }
         Ok(())
     });
@@ -249,6 +267,36 @@ fn a_program_that_confines_a_name_saves_nothing_outside() {
         quorate(eu, "move-records patients@eu --to eu").await?;
         cluster.kill("eu-b").await;
         books.check(eu).await
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn the_stall_of_a_workflow_outside_shows_no_key_of_the_place() {
+    simulate(async || {
+        let program = |key: &'static str| {
+            let flow = async move |w: Steps, _: String| {
+                let patient = w.keyed(PATIENTS).at("eu").get(key);
+                w.call("refer", patient.refer(0, String::new())).await?;
+                w.sleep("rest", 60 * SECOND).await;
+                Ok::<_, String>(())
+            };
+            move |node| Gate::default().program()(node).workflow(INTAKES, flow)
+        };
+        let configure = |it| confined(it, "patients");
+        let cluster = TestCluster::start_with(&REGIONS, configure, program("key-zebra")).await?;
+        cluster.settle().await?;
+        let us = cluster.node("us", 0);
+        us.workflows(INTAKES)
+            .get("1")
+            .start(String::new())
+            .await??;
+        for node in cluster.nodes() {
+            node.restart_with(program("other-zebra")).await?;
+        }
+        let status = status_with(us, "and is now `call patients@eu[").await;
+        assert!(!status.contains(WORD), "{status}");
+        Ok(())
     });
 }
 

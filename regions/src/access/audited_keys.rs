@@ -1,0 +1,46 @@
+//! Decides whose keys the audit log of a node may have (J4).
+//!
+//! If a place is confined to other regions, the log has only the keys of the other names that the
+//! node knows. A name that it does not know may be a mistyped form of that place.
+
+use std::collections::BTreeSet;
+
+use quorate::host::Mutex;
+
+use crate::config::Config;
+use crate::id::{label_of, short};
+
+/// The names whose keys may be logged, such as `carts` or `carts@us`; `None` stands for all.
+#[derive(Default)]
+pub(crate) struct AuditedKeys(Option<Mutex<BTreeSet<String>>>);
+
+impl AuditedKeys {
+    pub(super) fn new(config: &Config) -> Self {
+        let (region, mut confined) = (config.node.region.as_str(), config.confined().values());
+        let has_foreign = confined.any(|it| !it.confinement.allows(region));
+        Self(has_foreign.then(Mutex::default))
+    }
+
+    /// Allows the keys of a name that is not confined to other regions.
+    pub(crate) fn allow(&self, full_name: &str) {
+        if let Some(names) = &self.0 {
+            // Without its region, a regional name is that of this node.
+            let forms = [with_place(full_name), short(full_name).to_owned()];
+            names.lock().extend(forms);
+        }
+    }
+
+    pub(super) fn allows(&self, typed: &str) -> bool {
+        let names = self.0.as_ref();
+        names.is_none_or(|it| it.lock().contains(&with_place(typed)))
+    }
+}
+
+/// Returns a name as `carts@eu`, or as `carts` if it has neither a place nor a region.
+fn with_place(name: &str) -> String {
+    let regional = name.strip_prefix("region:");
+    match regional.and_then(|it| it.split_once('/')) {
+        Some((region, name)) => format!("{name}@{region}"),
+        None => label_of(name.strip_prefix("global/").unwrap_or(name)),
+    }
+}
