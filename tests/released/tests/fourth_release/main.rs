@@ -8,6 +8,7 @@ mod calls;
 #[path = "../common/mod.rs"]
 mod common;
 mod data;
+mod databases;
 #[path = "../common/files.rs"]
 mod files;
 #[path = "../common/leader.rs"]
