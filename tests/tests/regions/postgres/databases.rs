@@ -43,7 +43,7 @@ async fn mislead(node: &TestNode, other: &TestNode, server: &Server) -> Outcome 
         let shards = node.cluster().status().await?.singletons;
         let holders = shards.into_iter().filter_map(|it| it.holder);
         let running = holders.filter(|it| it.is_running).filter_map(|it| it.node);
-        (BTreeSet::from_iter(running).len() == 2).then_some(())
+        (running.collect::<BTreeSet<_>>().len() == 2).then_some(())
     })
     .await;
     Ok(())
