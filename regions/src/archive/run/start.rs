@@ -106,7 +106,7 @@ async fn check_nodes(survey: &ClusterData) -> Result<(), String> {
     ))
 }
 
-/// Returns whether the nodes can run a name of which none holds a part.
+/// Returns whether some name is registered on the nodes, and has no holder yet.
 fn has_unheld_name(survey: &ClusterData) -> bool {
     let names = || survey.answers().flat_map(|(_, it)| &it.names);
     names().any(|(name, _)| names().all(|(other, it)| other != name || it.held.is_empty()))

@@ -117,7 +117,8 @@ impl DatabaseConnection {
     }
 
     /// As [`query`](Self::query). A direct connection also prepares the statement for the next
-    /// calls, within the same round trip. That follows the commit, so its failure undoes nothing.
+    /// calls, within the same round trip. The preparation follows the commit, so a failed one
+    /// undoes nothing. Within an explicit transaction, it would roll the statement back unnoticed.
     pub(super) async fn query_prepared(
         &self,
         sql: &str,

@@ -56,8 +56,8 @@ struct PoolState {
     /// and the writes of different shards abort each other. Servers with the usual default are
     /// spared the explicit transactions, which a pooler may not send to a standby.
     sets_isolation: bool,
-    /// Whether a session has lacked its prepared statement, so that all later ones are sent whole.
-    /// That happens behind a pooler which looks like a direct connection.
+    /// Whether a session has lacked its prepared statement, as happens behind a pooler that looks
+    /// like a direct connection. No later statement is then prepared.
     has_lost_prepared: bool,
 }
 
