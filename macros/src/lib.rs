@@ -18,6 +18,7 @@
 
 mod actor;
 mod attr;
+mod comment;
 mod diag;
 mod fallback;
 mod message;

@@ -24,8 +24,8 @@ pub use self::macro_support::{
 };
 pub use self::structure::{FieldShape, NoShape, VariantTags, has_empty_value, shape_of};
 pub use self::values::{
-    ArgumentOf, HasArgument, HasArguments, HasReply, OlderArgument, ValueProbe, ValueType,
-    decode_reply_of, encode_reply_of,
+    ArgumentOf, HasArgument, HasArguments, HasMethods, HasReply, OlderArgument, ValueProbe,
+    ValueType, decode_reply_of, encode_reply_of,
 };
 pub use crate::actor::context::Context;
 pub use crate::actor::durable::{HasSavedField, SavedField, encode_field, load_field};

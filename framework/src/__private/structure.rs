@@ -12,19 +12,20 @@ pub const fn shape_of(schema: &Schema, mut shapes: &[u64]) -> u64 {
         Schema::Struct(fields) => hash_fields(start("struct"), fields, &mut shapes),
         Schema::Enum(mut variants) => {
             let mut hash = start("enum");
-            while let [(name, _, fields), rest @ ..] = variants {
-                hash = hash_fields(text(hash, name), fields, &mut shapes);
+            while let [variant, rest @ ..] = variants {
+                hash = hash_fields(text(hash, variant.name), variant.fields, &mut shapes);
                 variants = rest;
             }
             hash
         }
+        Schema::Named(.., named) => shape_of(named, shapes),
         _ => panic!("`#[message]` stands on a struct or an enum"),
     }
 }
 
 const fn hash_fields(mut hash: u64, mut fields: &[SchemaField], shapes: &mut &[u64]) -> u64 {
     while let ([field, other_fields @ ..], [shape, other_shapes @ ..]) = (fields, *shapes) {
-        hash = number(text(hash, field.0), *shape);
+        hash = number(text(hash, field.name), *shape);
         (fields, *shapes) = (other_fields, other_shapes);
     }
     hash

@@ -65,6 +65,16 @@ impl<T: 'static, E: ValueEncoding<T> + 'static> HasArgument<0> for (T, E) {
     type Encoding = E;
 }
 
+/// Names the message methods of an actor.
+#[diagnostic::on_unimplemented(
+    message = "the messages of `{Self}` cannot travel, and so have no JSON",
+    label = "remove `local` from `#[actor(local)]`"
+)]
+pub trait HasMethods {
+    /// A struct with a field `PhantomData<M>` for each method `M`.
+    type Methods;
+}
+
 /// Names the argument tuple of a message method.
 pub trait HasArguments {
     /// A tuple of [`ArgumentOf`].
@@ -78,6 +88,8 @@ pub trait HasReply {
     /// A [`Field`].
     type Encoding: ValueEncoding<Self::Reply>;
 
+    /// Whether the method takes `&mut self`.
+    const IS_MUT: bool;
     /// The shape of the reply.
     const SHAPE: u64 = Self::Encoding::SHAPE;
     /// The schema of the reply.

@@ -42,6 +42,7 @@
 //! ActorAddress, Peer   the name in an address; the ref for an address
 //! ChildSpec, Spec      the store, name, policy, lifetime, eviction, view and watch of an actor
 //! Effect, EffectRun    the types of its saved inputs; an effect without its types
+//! HandlerError         whether its text is only for operators
 //! Lease, Validity      the end of a lease, its holds and its admission, and the work that waits
 //! PeerCheck            the guard and the end of a session, in `remote::SessionTerms`
 //! Redirector           held casts, early, refused and denied calls, absent actors, refs that move
@@ -57,6 +58,7 @@
 //! WallClock            the time that has surely passed, and that of a take-over
 //! ```
 
+mod calls;
 mod index_rows;
 mod steps;
 mod work;
@@ -101,10 +103,23 @@ pub use crate::actor::durable::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
 // Steps of workflows, whose types their actor does not know.
-pub use self::steps::{SavedTrace, allow_calls, read_any, without_requests, workflow_types};
+pub use self::steps::{
+    SavedTrace, allow_calls, convert_any, read_any, without_requests, workflow_types,
+};
 pub use crate::actor::durable::autosave::Autosaved;
 pub use crate::actor::durable::{EncodedMessage, UnsavedEffect};
 pub use crate::storage::{AnyAnswer, AnyValue};
+
+// Calls in JSON.
+pub use self::calls::{
+    ArchivedMethod, archive_value, call_by_name, methods_of, read_value, schema_of,
+};
+pub use crate::__private::HasMethods;
+pub use crate::actor::durable::once::{EncodedCall, FailedCall};
+pub use crate::message::Body;
+#[cfg(feature = "from-json")]
+pub use crate::message::schema::JsonError;
+pub use crate::message::schema::{JsonStyle, Layout, OwnMethod, SchemaField, SchemaVariant};
 
 // Durable messages and reminders whose actor does not run.
 pub use self::work::{deliver_unsent, pause_ended, reset_streaming_effects, retry_unsent};

@@ -6,8 +6,8 @@ use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::system::System;
 use crate::actor::turn::sends;
-use crate::message::Storable;
 use crate::message::schema::{Schema, Subject};
+use crate::message::{Body, Storable};
 use crate::storage::{AnyValue, StoredTypes, Storing};
 use crate::trace::{self, TraceParent};
 
@@ -54,12 +54,25 @@ pub fn workflow_types(part: &str, schema: &'static Schema) -> StoredTypes {
 /// # Errors
 /// The reason why this type cannot read it.
 pub fn read_any<T: Storable>(system: &System, value: &AnyValue, part: &str) -> Result<T, String> {
-    let types = || workflow_types(part, T::STORED_SCHEMA).in_system(system);
-    let body = value.convert(&T::STORED_SCHEMA.own().text, &types);
-    let body = body.map_err(|it| it.to_string())?;
+    let body = convert_any(system, value, part, T::STORED_SCHEMA)?;
     system
         .read_saved(|| T::decode_stored(&body))
         .map_err(|it| it.to_string())
+}
+
+/// As [`read_any`], and returns the archive of the type with this schema.
+///
+/// # Errors
+/// The reason why that type cannot read the value.
+pub fn convert_any(
+    system: &System,
+    value: &AnyValue,
+    part: &str,
+    schema: &'static Schema,
+) -> Result<Body, String> {
+    let types = || workflow_types(part, schema).in_system(system);
+    let body = value.convert(&schema.own().text, &types);
+    body.map_err(|it| it.to_string())
 }
 
 /// See [`RowStore::allow_calls`](super::RowStore::allow_calls).

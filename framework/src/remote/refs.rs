@@ -21,9 +21,11 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 use crate::actor::cell::ActorCell;
 use crate::actor::context::Context;
 use crate::actor::durable::EffectRunners;
+use crate::actor::durable::once::AnyRef;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::RedirectTarget;
+use crate::actor::request::Interface;
 use crate::actor::request::guard::UntrustedSender;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
 use crate::actor::system::System;
@@ -202,11 +204,23 @@ type Resolver<A> = Box<dyn Fn(&str) -> Option<ActorRef<A>> + Send + Sync>;
 /// A [`Resolver`] of any type.
 trait AnyResolver: Any + Send + Sync {
     fn receiver(&self, key: &str) -> Option<Box<dyn DurableReceiver>>;
+
+    fn any_ref(&self, key: &str) -> Option<Box<dyn AnyRef>>;
+
+    fn interface(&self) -> &'static Interface;
 }
 
 impl<A: Actor> AnyResolver for Resolver<A> {
     fn receiver(&self, key: &str) -> Option<Box<dyn DurableReceiver>> {
         Some(Box::new(ActorRef::raw(&self(key)?).clone()))
+    }
+
+    fn any_ref(&self, key: &str) -> Option<Box<dyn AnyRef>> {
+        Some(Box::new(ActorRef::raw(&self(key)?).clone()))
+    }
+
+    fn interface(&self) -> &'static Interface {
+        Interface::of::<A>()
     }
 }
 
@@ -264,6 +278,16 @@ impl Receivers for System {
 }
 
 impl System {
+    /// Returns the type of the actors with this [name](RefName), if this system follows them.
+    pub(crate) fn interface_of(&self, name: &RefName) -> Option<&'static Interface> {
+        Some(self.nodes().resolvers.get(name.parts().0)?.interface())
+    }
+
+    pub(crate) fn any_ref(&self, name: &RefName) -> Option<Box<dyn AnyRef>> {
+        let (name, key) = name.parts();
+        self.nodes().resolvers.get(name)?.any_ref(key)
+    }
+
     /// Lets couriers ask for the marks of the keys of this name.
     #[doc(hidden)]
     pub fn find_marks_by(&self, name: &str, holder: Arc<dyn MarkHolder>) {

@@ -39,7 +39,8 @@ impl AnyValue {
         Ok(Self::new(&T::STORED_SCHEMA.own().text, &archive))
     }
 
-    pub(crate) fn new(schema: &str, archive: &[u8]) -> Self {
+    /// Wraps an archive of the type whose schema has this text.
+    pub fn new(schema: &str, archive: &[u8]) -> Self {
         Self {
             any_schema: schema.to_owned(),
             any_archive: archive.to_vec(),

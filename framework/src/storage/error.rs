@@ -15,7 +15,7 @@ pub enum SaveError {
     /// The store is full.
     Full,
     /// The store failed, for this reason.
-    Failed(String),
+    Failed(#[message(private)] String),
 }
 
 impl SaveError {

@@ -24,12 +24,33 @@ impl Conditional {
         let list = self.meta.require_list();
         list.map(|it| it.tokens.clone()).unwrap_or_default()
     }
+
+    /// Returns the texts between the commas of the arguments.
+    pub(super) fn keys(&self) -> Vec<String> {
+        let arguments = self.arguments().to_string();
+        let keys = arguments.trim_end_matches(',').split(',');
+        keys.map(|it| it.trim().to_owned()).collect()
+    }
 }
 
 /// Returns the attributes of this name.
 pub(super) fn find(attrs: &[Attribute], name: &str) -> Vec<Conditional> {
     let all = attrs.iter().flat_map(|it| flatten(&it.meta, &[]));
     all.filter(|it| it.meta.path().is_ident(name)).collect()
+}
+
+/// Returns whether an attribute of this name has this key, under any condition.
+pub(super) fn has_key(attrs: &[Attribute], name: &str, key: &str) -> bool {
+    let attributes = find(attrs, name);
+    attributes
+        .iter()
+        .flat_map(Conditional::keys)
+        .any(|it| it == key)
+}
+
+/// Returns whether serde never writes a field.
+pub(super) fn is_skipped_by_serde(attrs: &[Attribute]) -> bool {
+    has_key(attrs, "serde", "skip") || has_key(attrs, "serde", "skip_serializing")
 }
 
 /// Removes the attributes of this name, and returns them.

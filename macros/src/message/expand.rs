@@ -13,11 +13,11 @@ use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 use syn::{Attribute, Data, DeriveInput, Field, Fields, Generics, parse_quote};
 
-use super::attributes::{self, Conditional, cfgs, rkyv_has};
+use super::attributes::{self, Conditional, cfgs, has_key, rkyv_has};
 use super::{enums, hidden_name, own_name};
 use crate::diag::Problems;
 use crate::probe::Probe;
-use crate::{types, was};
+use crate::{comment, types, was};
 
 pub(crate) fn expand(mut input: DeriveInput, problems: Problems) -> TokenStream {
     let errors = problems.into_tokens();
@@ -28,7 +28,12 @@ pub(crate) fn expand(mut input: DeriveInput, problems: Problems) -> TokenStream 
         items: enums::assign_tags(&mut input),
         shapes: Vec::new(),
     };
+    let (name, comment) = (
+        input.ident.unraw().to_string(),
+        comment::summary(&input.attrs),
+    );
     let schema = parts.schema(&mut input.data);
+    let schema = quote!(&__quorate::Schema::Named(#name, #comment, #schema));
     let impls = parts.impls(&schema, rkyv_has(&input.attrs, &["as", "remote", "repr"]));
     let aliases = original.is_some().then(|| enums::make_copy(&mut input));
     quote! {
@@ -107,7 +112,11 @@ impl Parts {
                     let tag =
                         tag.map_or_else(|| quote!(None), |(_, tag)| quote!(Some(const { #tag })));
                     let fields = self.fields(&mut variant.fields, &cfgs);
-                    quote!(#cfgs (#name, ::core::option::Option::#tag, #fields))
+                    let comment = comment::summary(&variant.attrs);
+                    quote! {
+                        #cfgs
+                        __quorate::SchemaVariant { name: #name, comment: #comment, tag: ::core::option::Option::#tag, fields: #fields }
+                    }
                 });
                 quote!(&__quorate::Schema::Enum(&[#(#variants),*]))
             }
@@ -121,10 +130,14 @@ impl Parts {
             let name = take_name(&mut field.attrs, name);
             let mut cfgs = cfgs(&field.attrs);
             cfgs.extend(variant_cfgs.clone());
+            let (comment, is_private) = (comment::summary(&field.attrs), is_private(&field.attrs));
             let (shape, schema) = self.shape_and_schema(field, &cfgs);
             self.shapes.push(quote!(#cfgs #shape));
             let is_ignorable = self.is_ignorable(field, &schema, &cfgs);
-            quote!(#cfgs (#name, #is_ignorable, #schema))
+            quote! {
+                #cfgs
+                __quorate::SchemaField { name: #name, comment: #comment, is_ignorable: #is_ignorable, is_private: #is_private, schema: #schema }
+            }
         });
         quote!(&[#(#fields),*])
     }
@@ -134,7 +147,8 @@ impl Parts {
         field: &mut Field,
         cfgs: &TokenStream,
     ) -> (TokenStream, TokenStream) {
-        let is_serde = !attributes::take(&mut field.attrs, "message").is_empty();
+        let is_serde = has_key(&field.attrs, "message", "serde");
+        attributes::take(&mut field.attrs, "message");
         let (ty, is_generic) = (&field.ty, types::is_generic(&field.ty, &self.generics));
         // On other types, our `with` overrides that of the field. Stored data depends on that.
         let has_own_with = rkyv_has(&field.attrs, &["with"]) && types::is_standard(ty);
@@ -219,4 +233,10 @@ fn take_name(attrs: &mut Vec<Attribute>, own: String) -> String {
     let name = was::stored_name(attrs, own);
     attributes::take(attrs, "was");
     name
+}
+
+/// Returns whether a field is kept from clients. A field that serde never writes is, so that a
+/// route which moves to the gateway shows no more than before.
+fn is_private(attrs: &[Attribute]) -> bool {
+    has_key(attrs, "message", "private") || attributes::is_skipped_by_serde(attrs)
 }

@@ -55,8 +55,13 @@ pub(crate) fn validate(input: &mut DeriveInput, problems: &mut Problems) -> Outc
     }
     check_old_names(input, problems);
     let mut outcome = Outcome::Expand;
+    let mut derives = attributes::find(&input.attrs, "derive").into_iter();
+    let has_serde = derives.any(|it| types::any_name(it.arguments(), &|it| it == "Serialize"));
     for field in fields_mut(&mut input.data) {
         check_attributes(field, problems);
+        if has_serde {
+            check_private_is_skipped(field, problems);
+        }
         if let Some(found) = types::borrow(&field.ty) {
             problems.span(
                 found.span,
@@ -131,8 +136,12 @@ fn check_attributes(field: &mut Field, problems: &mut Problems) {
         }
     }
     for mark in attributes::find(&field.attrs, "message") {
-        let text = if mark.arguments().to_string() != "serde" {
-            "the only key for a field is `serde`: write `#[message(serde)]`"
+        let text = if mark
+            .keys()
+            .iter()
+            .any(|it| it != "serde" && it != "private")
+        {
+            "the keys for a field are `serde` and `private`: write `#[message(serde)]` or `#[message(private)]`"
         } else if !mark.conditions.is_empty() {
             "a field is stored in the same form in every build: remove the `cfg_attr`"
         } else {
@@ -143,9 +152,19 @@ fn check_attributes(field: &mut Field, problems: &mut Problems) {
     }
 }
 
+/// Within a field with `#[message(serde)]`, serde alone decides what a client sees.
+fn check_private_is_skipped(field: &Field, problems: &mut Problems) {
+    let mut marks = attributes::find(&field.attrs, "message").into_iter();
+    if let Some(mark) = marks.find(|it| it.keys().iter().any(|it| it == "private"))
+        && !attributes::is_skipped_by_serde(&field.attrs)
+    {
+        problems.at(mark.meta, "serde would still write this private field: remove `Serialize` from the type, or write `#[serde(skip)]` if nothing stores the type through serde");
+    }
+}
+
 /// Finds the type itself among the values that the archive of a field would contain.
 fn itself<'f>(ident: &Ident, field: &'f Field) -> Option<&'f Type> {
-    let is_serde = !attributes::find(&field.attrs, "message").is_empty();
+    let is_serde = attributes::has_key(&field.attrs, "message", "serde");
     types::owned_parts(&field.ty).into_iter().find(|part| {
         !is_serde && matches!(part, Type::Path(it)
             if it.qself.is_none() && it.path.segments.len() == 1 && it.path.segments[0].ident == *ident)

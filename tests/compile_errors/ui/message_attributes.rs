@@ -1,4 +1,4 @@
-//! `#[ignorable]` needs a type with an empty value, and the only key for a field is `serde`.
+//! `#[ignorable]` needs a type with an empty value, and a field has only known keys.
 
 use quorate::prelude::*;
 

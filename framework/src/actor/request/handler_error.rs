@@ -7,9 +7,7 @@ use std::fmt;
 use std::hash::{BuildHasher as _, RandomState};
 
 use crate::actor::durable::ReadError;
-use crate::runtime::private_text::PrivateText;
-#[cfg(feature = "axum")]
-use crate::runtime::private_text::quotes_panic;
+use crate::runtime::private_text::{PrivateText, quotes_panic};
 use crate::storage::SaveError;
 
 /// The pause that a refused client is asked to make.
@@ -71,6 +69,7 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 #[derive(Clone, Eq)]
 pub struct HandlerError {
     status: u16,
+    #[message(private)]
     text: String,
 }
 
@@ -89,6 +88,12 @@ impl HandlerError {
     /// Creates an error whose text is only for operators.
     pub(crate) fn private(status: u16, text: &str) -> Self {
         Self::new(status, format!("{PRIVATE}{text}"))
+    }
+
+    /// Returns whether the text is only for operators.
+    #[doc(hidden)]
+    pub fn is_private(&self) -> bool {
+        self.text.starts_with(PRIVATE) || quotes_panic(&self.text)
     }
 
     fn unmarked_text(&self) -> &str {
@@ -128,7 +133,7 @@ impl axum_core::response::IntoResponse for HandlerError {
     fn into_response(self) -> axum_core::response::Response {
         let status = http::StatusCode::from_u16(self.status);
         let status = status.unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR);
-        if self.text.starts_with(PRIVATE) || quotes_panic(&self.text) {
+        if self.is_private() {
             let id = format!("{:016x}", RandomState::new().hash_one(()));
             let error = self.to_string();
             tracing::warn!(id, error, "a request of HTTP has failed");

@@ -19,7 +19,7 @@ use crate::message::schema::Schema;
 use crate::message::{Archiver, shape};
 
 /// The most levels of arrays and objects in a text.
-pub(super) const NESTING_MAX: usize = 100;
+pub(crate) const NESTING_MAX: usize = 100;
 
 /// The beginning of an object that `serde_json` may read as another value, with its features
 /// `raw_value` or `arbitrary_precision`.

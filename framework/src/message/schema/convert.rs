@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use rkyv::util::AlignedVec;
 
-use super::input::{Budget, INLINE_BYTES, Input, damaged, is_little_endian};
+use super::input::{Budget, Input, damaged};
+use super::output::{Output, Pending};
 use super::plan::{Conversion, Mismatch, Step, Values};
 use crate::message::Body;
 use crate::message::body::BODY_ALIGN;
@@ -32,11 +33,13 @@ impl Conversion {
             conversion: self,
             form,
             steps: Budget::of_steps(input.0),
-            room: Budget::of_output(input.0),
-            output: AlignedVec::with_capacity(input.0.len()),
+            output: Output {
+                bytes: AlignedVec::with_capacity(input.0.len()),
+                room: Budget::of_output(input.0),
+            },
         };
         writer.values(root, input, input.root(root.old_size)?, 1)?;
-        Ok(Body::from_buf(writer.output))
+        Ok(Body::from_buf(writer.output.bytes))
     }
 }
 
@@ -44,22 +47,7 @@ struct Writer<'a> {
     conversion: &'a Conversion,
     form: Form,
     steps: Budget,
-    room: Budget,
-    output: AlignedVec<BODY_ALIGN>,
-}
-
-/// Values that have no position yet, because all that they point to is written before them.
-struct Pending {
-    bytes: Vec<u8>,
-    pointers: Vec<Pointer>,
-}
-
-struct Pointer {
-    /// The position of the pointer in [`Pending::bytes`], and the one from which it counts.
-    at: u32,
-    base: u32,
-    /// A position in the output.
-    target: u32,
+    output: Output,
 }
 
 impl Writer<'_> {
@@ -72,24 +60,13 @@ impl Writer<'_> {
         count: usize,
     ) -> Result<usize, Mismatch> {
         let old = input.bytes(from, count.saturating_mul(values.old_size))?;
-        self.room.spend(count.saturating_mul(values.new_size))?;
         if let Step::Copy(_) = values.step {
-            return self.append(old, values.new_align);
+            self.output.room.spend(old.len())?;
+            return self.output.append(old, values.new_align);
         }
-        let mut pending = Pending {
-            bytes: vec![0; count * values.new_size],
-            pointers: Vec::new(),
-        };
+        let mut pending = self.output.begin(count, values.new_size)?;
         self.each(values, count, input, from, &mut pending, 0)?;
-        let start = self.append(&pending.bytes, values.new_align)?;
-        for Pointer { at, base, target } in pending.pointers {
-            put(
-                &mut self.output,
-                start + at as usize,
-                target.wrapping_sub(start as u32 + base),
-            );
-        }
-        Ok(start)
+        self.output.finish(pending, values.new_align)
     }
 
     fn each(
@@ -124,15 +101,15 @@ impl Writer<'_> {
                     return Err(Mismatch::narrowed(&self.conversion.narrowed[*index]));
                 }
             }
-            Step::Text => self.text(input.text(from)?, to, at)?,
-            Step::EmptyText => self.text("", to, at)?,
+            Step::Text => self.output.text(input.text(from)?, to, at)?,
+            Step::EmptyText => self.output.text("", to, at)?,
             Step::Ref if self.form == Form::Saved => {
                 self.steps.spend(input.text(from)?.len())?;
                 let name = input.ref_name(from)?.map(|name| format!("\0n{name}"));
-                self.text(&name.unwrap_or_default(), to, at)?;
+                self.output.text(&name.unwrap_or_default(), to, at)?;
             }
             Step::Ref => {
-                self.text(input.text(from)?, to, at)?;
+                self.output.text(input.text(from)?, to, at)?;
                 to.copy(at + 8, input.bytes(from + 8, 16)?);
             }
             Step::List(elements) => {
@@ -144,7 +121,7 @@ impl Writer<'_> {
                 to.list(at, self.values(elements, input, from, count)?, count);
                 self.check_distinct(*set, elements, input, from, count)?;
             }
-            Step::EmptyList(align) => to.list(at, self.append(&[], *align)?, 0),
+            Step::EmptyList(align) => to.list(at, self.output.append(&[], *align)?, 0),
             Step::Boxed(content) => {
                 to.point(
                     at,
@@ -153,9 +130,12 @@ impl Writer<'_> {
                 );
             }
             Step::Nested(root) => {
-                let (input, start) = (Input(input.byte_list(from)?), self.append(&[], BODY_ALIGN)?);
+                let (input, start) = (
+                    Input(input.byte_list(from)?),
+                    self.output.append(&[], BODY_ALIGN)?,
+                );
                 self.values(root, input, input.root(root.old_size)?, 1)?;
-                to.list(at, start, self.output.len() - start);
+                to.list(at, start, self.output.bytes.len() - start);
             }
             Step::Array(length, elements) => self.each(elements, *length, input, from, to, at)?,
             Step::Fields(fields) => {
@@ -195,11 +175,11 @@ impl Writer<'_> {
         from: usize,
         count: usize,
     ) -> Result<(), Mismatch> {
-        let (output, mut seen) = (std::mem::take(&mut self.output), BTreeSet::new());
+        let (output, mut seen) = (std::mem::take(&mut self.output.bytes), BTreeSet::new());
         for index in 0..count {
-            self.output.clear();
+            self.output.bytes.clear();
             self.values(elements, input, from + index * elements.old_size, 1)?;
-            if !seen.insert(self.output.to_vec()) {
+            if !seen.insert(self.output.bytes.to_vec()) {
                 let problem = "cannot be dropped, because two elements of a set differ only in it";
                 return Err(Mismatch::at(
                     &self.conversion.thinned_sets[set],
@@ -208,59 +188,7 @@ impl Writer<'_> {
                 ));
             }
         }
-        self.output = output;
+        self.output.bytes = output;
         Ok(())
     }
-
-    fn text(&mut self, text: &str, to: &mut Pending, at: usize) -> Result<(), Mismatch> {
-        if text.len() <= INLINE_BYTES {
-            to.copy(at, &[0xff; INLINE_BYTES]);
-            to.copy(at, text.as_bytes());
-            return Ok(());
-        }
-        self.room.spend(text.len())?;
-        let length = text.len() as u32;
-        let marked = if is_little_endian() {
-            (length & 0x3f) | 0x80 | (length >> 6 << 8)
-        } else {
-            length | 1 << 31
-        };
-        put(&mut to.bytes, at, marked);
-        to.point(at + 4, at, self.append(text.as_bytes(), 1)?);
-        Ok(())
-    }
-
-    /// Appends bytes that the caller has paid for, and returns their position.
-    fn append(&mut self, bytes: &[u8], align: usize) -> Result<usize, Mismatch> {
-        let start = self.output.len().next_multiple_of(align);
-        self.room.spend(start - self.output.len())?;
-        self.output.resize(start, 0);
-        self.output.extend_from_slice(bytes);
-        Ok(start)
-    }
-}
-
-impl Pending {
-    fn copy(&mut self, at: usize, bytes: &[u8]) {
-        self.bytes[at..][..bytes.len()].copy_from_slice(bytes);
-    }
-
-    fn point(&mut self, at: usize, base: usize, target: usize) {
-        let [at, base, target] = [at, base, target].map(|it| it as u32);
-        self.pointers.push(Pointer { at, base, target });
-    }
-
-    fn list(&mut self, at: usize, target: usize, count: usize) {
-        self.point(at, at, target);
-        put(&mut self.bytes, at + 4, count as u32);
-    }
-}
-
-fn put(bytes: &mut [u8], at: usize, number: u32) {
-    let number = if is_little_endian() {
-        number.to_le_bytes()
-    } else {
-        number.to_be_bytes()
-    };
-    bytes[at..][..4].copy_from_slice(&number);
 }

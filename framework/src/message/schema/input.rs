@@ -92,7 +92,7 @@ impl<'a> Input<'a> {
 }
 
 /// The steps, or the bytes of output, that are left for one archive.
-pub(super) struct Budget(usize);
+pub(super) struct Budget(pub(super) usize);
 
 impl Budget {
     const FOR_EACH_BYTE: usize = 32;

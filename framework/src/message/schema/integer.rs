@@ -1,7 +1,8 @@
 //! [`Integer`]: the type of a whole number, and the conversion of its values to another (rule E12).
 
-use super::input::{Input, is_little_endian};
+use super::input::Input;
 use super::layout::Layout;
+use super::output::put_number;
 use super::plan::Mismatch;
 
 #[derive(Clone, Copy, Debug)]
@@ -33,11 +34,7 @@ impl Integer {
     ) -> Result<bool, Mismatch> {
         let number = self.read(input, from)?;
         let output = &mut output[..new.size];
-        if is_little_endian() {
-            output.copy_from_slice(&number.to_le_bytes()[..new.size]);
-        } else {
-            output.copy_from_slice(&number.to_be_bytes()[size_of::<u128>() - new.size..]);
-        }
+        put_number(output, number);
         Ok(new.read(Input(output), 0)? == number)
     }
 

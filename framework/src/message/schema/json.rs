@@ -1,4 +1,4 @@
-//! An archive as JSON, for people and for SQL (rule E10). Nothing ever reads this JSON back.
+//! An archive as JSON, for people, for SQL and for the clients of a service (rule E10).
 
 use std::fmt::{Display, Write as _};
 
@@ -6,6 +6,16 @@ use super::display;
 use super::input::{Budget, Input, damaged};
 use super::layout::{LaidField, LaidVariant, Layout, Structure};
 use super::plan::Mismatch;
+
+/// The differences from the JSON that rule E10 gives an operator.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct JsonStyle {
+    /// Leaves out private fields, if the layout is from [`Layout::of`]. A private field without a
+    /// name becomes `null`.
+    pub hides_private: bool,
+    /// Writes the integers of 64 and 128 bits as strings, which JavaScript does not round.
+    pub quotes_wide_integers: bool,
+}
 
 impl Layout {
     /// Returns the value in an archive of this type as JSON.
@@ -16,11 +26,20 @@ impl Layout {
         if self.has_opaque_part() {
             return Err(Mismatch::new("is opaque"));
         }
+        self.json_as(archive, JsonStyle::default())
+    }
+
+    /// As [`json`](Self::json), in a style. The caller has checked that no part is opaque.
+    ///
+    /// # Errors
+    /// The archive is damaged.
+    pub fn json_as(&self, archive: &[u8], style: JsonStyle) -> Result<String, Mismatch> {
         let input = Input(archive);
         let mut json = Json {
             input,
+            style,
             budget: Budget::of_output(archive),
-            text: String::new(),
+            text: String::with_capacity(2 * archive.len()),
             is_in_any_value: false,
         };
         json.value(self, input.root(self.size)?)?;
@@ -30,6 +49,7 @@ impl Layout {
 
 struct Json<'a> {
     input: Input<'a>,
+    style: JsonStyle,
     budget: Budget,
     text: String,
     /// Each `AnyValue` may add the levels of one schema, so a second one is not entered.
@@ -80,13 +100,22 @@ impl Json<'_> {
             "char" => {
                 return self.string(&char::from_u32(bits as u32).ok_or_else(damaged)?.to_string());
             }
-            word if word.starts_with('i') => return self.raw(self.input.signed(at, layout.size)?),
-            _ => return self.raw(bits),
+            word if word.starts_with('i') => {
+                return self.integer(self.input.signed(at, layout.size)?, layout.size);
+            }
+            _ => return self.integer(bits, layout.size),
         };
         match &*float {
             "NaN" | "inf" | "-inf" => self.string(&float),
             _ => self.raw(float),
         }
+    }
+
+    fn integer(&mut self, number: impl Display, size: usize) -> Result<(), Mismatch> {
+        if self.style.quotes_wide_integers && size >= size_of::<u64>() {
+            return self.raw(format_args!("\"{number}\""));
+        }
+        self.raw(number)
     }
 
     fn actor_ref(&mut self, at: usize) -> Result<(), Mismatch> {
@@ -146,16 +175,27 @@ impl Json<'_> {
     /// Writes the fields of a struct or a variant. As with serde, a newtype is its content.
     fn fields(&mut self, fields: &[LaidField], at: usize) -> Result<(), Mismatch> {
         match fields {
-            [only] if only.name == "0" => self.value(&only.layout, at + only.offset),
+            [only] if only.name == "0" => self.field(only, at),
             [schema, archive] if schema.name == "any_schema" && !self.is_in_any_value => {
                 self.any_value(at + schema.offset, at + archive.offset)
             }
             [first, ..] if first.name == "0" => self.tuple(fields, at),
-            _ => self.list(['{', '}'], fields, |json, field| {
-                json.key(&field.name)?;
-                json.value(&field.layout, at + field.offset)
-            }),
+            _ => {
+                let hides_private = self.style.hides_private;
+                let shown = fields.iter().filter(|it| !(hides_private && it.is_private));
+                self.list(['{', '}'], shown, |json, field| {
+                    json.key(&field.name)?;
+                    json.field(field, at)
+                })
+            }
         }
+    }
+
+    fn field(&mut self, field: &LaidField, at: usize) -> Result<(), Mismatch> {
+        if self.style.hides_private && field.is_private {
+            return self.raw("null");
+        }
+        self.value(&field.layout, at + field.offset)
     }
 
     /// Writes the value in an `AnyValue`, whose fields are at these positions.
@@ -170,9 +210,7 @@ impl Json<'_> {
     }
 
     fn tuple(&mut self, fields: &[LaidField], at: usize) -> Result<(), Mismatch> {
-        self.list(['[', ']'], fields, |json, it| {
-            json.value(&it.layout, at + it.offset)
-        })
+        self.list(['[', ']'], fields, |json, it| json.field(it, at))
     }
 
     fn list<T>(
@@ -197,6 +235,11 @@ impl Json<'_> {
     }
 
     fn string(&mut self, text: &str) -> Result<(), Mismatch> {
+        let is_escaped = |it: char| matches!(it, '"' | '\\') || it.is_control();
+        if !text.contains(is_escaped) {
+            self.text.extend(["\"", text, "\""]);
+            return self.budget.spend(text.len() + 2);
+        }
         self.raw(std::fmt::from_fn(|f| {
             f.write_char('"')?;
             for letter in text.chars() {

@@ -72,6 +72,8 @@ pub(super) enum Structure {
 pub(super) struct LaidField {
     pub(super) name: String,
     pub(super) is_ignorable: bool,
+    /// Only set by [`Layout::of`], because the text of a schema lacks this mark.
+    pub(super) is_private: bool,
     pub(super) offset: usize,
     pub(super) layout: Layout,
 }
@@ -84,11 +86,14 @@ pub(super) struct LaidVariant {
 }
 
 impl Layout {
-    /// Computes the layout of a type of this program.
-    pub(super) fn of(schema: &Schema) -> Self {
+    /// Computes the layout of a type of this program, with the marks of its private fields.
+    pub fn of(schema: &Schema) -> Self {
         let all = |schemas: &[&Schema]| schemas.iter().map(|it| Self::of(it)).collect();
         let fields = |fields: &[SchemaField]| {
-            let laid = |it: &SchemaField| LaidField::new(it.0, it.1, Self::of(it.2));
+            let laid = |it: &SchemaField| LaidField {
+                is_private: it.is_private,
+                ..LaidField::new(it.name, it.is_ignorable, Self::of(it.schema))
+            };
             fields.iter().map(laid).collect()
         };
         let layout = match *schema {
@@ -100,7 +105,7 @@ impl Layout {
             Schema::Enum(variants) => Self::variants(
                 variants
                     .iter()
-                    .map(|it| (it.0, it.1, fields(it.2)))
+                    .map(|it| (it.name, it.tag, fields(it.fields)))
                     .collect(),
             ),
             Schema::Arguments(names, types) => {
@@ -111,6 +116,7 @@ impl Layout {
                 Some(Self::record("arguments", fields))
             }
             Schema::Opaque(shape) => Some(Self::opaque(shape, 0)),
+            Schema::Named(.., named) => Some(Self::of(named)),
         };
         layout.expect("this crate and its annotations write only known words and distinct tags")
     }
@@ -280,7 +286,8 @@ impl Layout {
         test(&self.structure) || self.structure.parts().iter().any(|it| it.contains(test))
     }
 
-    pub(crate) fn has_opaque_part(&self) -> bool {
+    /// Returns whether the structure of any part is unknown.
+    pub fn has_opaque_part(&self) -> bool {
         self.contains(Structure::is_opaque)
     }
 
@@ -384,6 +391,7 @@ impl LaidField {
         Self {
             name: name.to_owned(),
             is_ignorable,
+            is_private: false,
             offset: 0,
             layout,
         }

@@ -11,10 +11,12 @@
 //! own        the layout and the text of a type of this program, computed once
 //! plan       compares two layouts, without a value
 //! input      reads an archive that nobody has validated
+//! output     writes an archive by its layout
 //! convert    carries out a plan on an archive
 //! integer    converts a number to a wider type, and back if it fits
 //! join       makes the arguments of a method from the archives of single values
 //! json       an archive as JSON; `display` has the texts of times, ids and bytes
+//! from_json  JSON as an archive (feature `from-json`)
 //! signature  the arguments and the reply of a method, and their conversion for a caller
 //! file       the schema file, which lists the earlier types of a program
 //! ```
@@ -23,11 +25,14 @@
 mod convert;
 mod display;
 mod file;
+#[cfg(feature = "from-json")]
+mod from_json;
 mod input;
 mod integer;
 mod join;
 mod json;
 mod layout;
+mod output;
 mod own;
 mod plan;
 mod signature;
@@ -38,9 +43,13 @@ mod tree;
 pub(crate) use self::file::SchemaLine;
 pub(crate) use self::file::Subject;
 pub use self::file::{SchemaFile, SchemaFileError};
+#[cfg(feature = "from-json")]
+pub use self::from_json::JsonError;
 pub(crate) use self::input::is_little_endian;
+pub use self::json::JsonStyle;
 pub use self::layout::Layout;
 pub use self::own::OwnSchema;
 pub use self::plan::{Conversion, Mismatch};
-pub(crate) use self::signature::{CallConversion, CallConversions, OwnMethod, Signature};
+pub use self::signature::OwnMethod;
+pub(crate) use self::signature::{CallConversion, CallConversions, Signature};
 pub use self::tree::{Schema, SchemaField, SchemaVariant};

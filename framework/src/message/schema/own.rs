@@ -11,6 +11,8 @@ static KNOWN: RwLock<BTreeMap<usize, &OwnSchema>> = RwLock::new(BTreeMap::new())
 /// The schema that this program stores and announces for one of its types.
 #[derive(Debug)]
 pub struct OwnSchema {
+    /// The constant, which has the names and the comments.
+    pub schema: &'static Schema,
     /// The layout. That of a type beyond the limits of a schema is opaque.
     pub layout: Layout,
     /// The text of the layout.
@@ -27,9 +29,14 @@ impl Schema {
         let whole = Layout::of(self);
         let layout = Layout::parse(&whole.to_string()).unwrap_or_else(|_| whole.collapsed());
         let text = layout.to_string();
+        let own = OwnSchema {
+            schema: self,
+            layout,
+            text,
+        };
         let mut known = KNOWN.write();
         known
             .entry(address)
-            .or_insert_with(|| Box::leak(Box::new(OwnSchema { layout, text })))
+            .or_insert_with(|| Box::leak(Box::new(own)))
     }
 }

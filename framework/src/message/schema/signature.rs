@@ -8,13 +8,16 @@ use super::{Conversion, Layout, Mismatch, OwnSchema};
 use crate::message::shape;
 
 /// A method of this program.
-#[derive(Clone, Copy)]
-pub(crate) struct OwnMethod {
-    pub(crate) name: &'static str,
+#[derive(Clone, Copy, Debug)]
+pub struct OwnMethod {
+    /// The name under which the method is stored and sent.
+    pub name: &'static str,
     pub(crate) id: u64,
     pub(crate) shape: u64,
-    pub(crate) arguments: &'static OwnSchema,
-    pub(crate) reply: &'static OwnSchema,
+    /// The type of its arguments.
+    pub arguments: &'static OwnSchema,
+    /// The type of its reply.
+    pub reply: &'static OwnSchema,
 }
 
 /// The types that a method has in some version of the program.

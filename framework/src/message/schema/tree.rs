@@ -19,26 +19,57 @@ pub enum Schema {
     Arguments(&'static [&'static str], &'static [&'static Schema]),
     /// A type of which only this shape is known.
     Opaque(u64),
+    /// The name and the comment of a type or a method in the Rust code, and its type or arguments.
+    /// Neither is stored, nor a part of the shape.
+    Named(&'static str, &'static str, &'static Schema),
 }
 
-/// The name of a field, whether it has `#[ignorable]`, and its type.
-pub type SchemaField = (&'static str, bool, &'static Schema);
+/// A field of a struct or of a variant.
+#[derive(Debug)]
+pub struct SchemaField {
+    /// The name under which the field is stored.
+    pub name: &'static str,
+    /// The first paragraph of its doc comment.
+    pub comment: &'static str,
+    /// Whether it has `#[ignorable]`.
+    pub is_ignorable: bool,
+    /// Whether the JSON for a client leaves it out. This mark is not stored.
+    pub is_private: bool,
+    /// Its type.
+    pub schema: &'static Schema,
+}
 
-/// The name of a variant, its tag in archives, and its fields. Without a tag of its own, a variant
-/// has the one after that of its predecessor, or 0.
-pub type SchemaVariant = (&'static str, Option<u8>, &'static [SchemaField]);
+/// A variant of an enum.
+#[derive(Debug)]
+pub struct SchemaVariant {
+    /// The name under which the variant is stored.
+    pub name: &'static str,
+    /// The first paragraph of its doc comment.
+    pub comment: &'static str,
+    /// Its tag in archives. Without one, it has the tag after that of its predecessor, or 0.
+    pub tag: Option<u8>,
+    /// Its fields.
+    pub fields: &'static [SchemaField],
+}
 
 impl Schema {
+    /// Returns whether this type, or any type in it, passes the test.
+    pub fn contains(&self, test: &dyn Fn(&Self) -> bool) -> bool {
+        let in_fields = |fields: &[SchemaField]| fields.iter().any(|it| it.schema.contains(test));
+        test(self)
+            || match self {
+                Self::Word(_) | Self::Actor(_) | Self::Opaque(_) => false,
+                Self::Array(_, part) | Self::Named(.., part) => part.contains(test),
+                Self::Of(_, types) | Self::Arguments(_, types) => {
+                    types.iter().any(|it| it.contains(test))
+                }
+                Self::Struct(fields) => in_fields(fields),
+                Self::Enum(variants) => variants.iter().any(|it| in_fields(it.fields)),
+            }
+    }
+
     /// Returns whether a value of this type can contain a ref to an actor.
     pub(crate) fn has_ref(&self) -> bool {
-        let in_fields = |fields: &[SchemaField]| fields.iter().any(|it| it.2.has_ref());
-        match self {
-            Self::Actor(_) => true,
-            Self::Word(_) | Self::Opaque(_) => false,
-            Self::Array(_, element) => element.has_ref(),
-            Self::Of(_, types) | Self::Arguments(_, types) => types.iter().any(|it| it.has_ref()),
-            Self::Struct(fields) => in_fields(fields),
-            Self::Enum(variants) => variants.iter().any(|it| in_fields(it.2)),
-        }
+        self.contains(&|it| matches!(it, Self::Actor(_)))
     }
 }

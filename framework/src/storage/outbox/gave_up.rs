@@ -22,6 +22,7 @@ static ARGUMENTS: Schema = Schema::Arguments(
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GaveUp {
     key: String,
+    #[message(private)]
     reason: String,
     may_have_happened: bool,
 }

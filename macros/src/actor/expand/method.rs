@@ -2,7 +2,7 @@
 //! the code that sends and receives it between nodes.
 
 use proc_macro2::{Ident, Span, TokenStream};
-use quote::{ToTokens, quote, quote_spanned};
+use quote::{ToTokens, format_ident, quote, quote_spanned};
 use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 use syn::{Token, Type};
@@ -10,8 +10,9 @@ use syn::{Token, Type};
 use super::super::encoding;
 use super::super::model::{Actor, Message, ParamKind};
 use super::actor::{call, is_async};
-use super::generics::{declared, envelope_type, marker_variant, method_type};
+use super::generics::{applied, declared, envelope_type, marker_variant, method_type};
 use super::{cfgs, envelope_ident, held_type, method_ident, tuple, tuple_type, values, where_send};
+use crate::comment;
 use crate::diag::Problems;
 
 /// Generates the enum whose values lie in the mailbox: arguments with their reply port.
@@ -35,6 +36,32 @@ pub(super) fn envelope(actor: &Actor) -> TokenStream {
             #marker
         }
     }
+}
+
+/// Generates a struct with a field for each message, by which a program names a method to the
+/// compiler: `|cart| cart.add`. The struct never has a value, and so adds no code.
+pub(super) fn names(actor: &Actor) -> Option<TokenStream> {
+    let (ty, (generics, bounds)) = (&actor.ty, declared(actor));
+    let ident = format_ident!("__MethodsOf{}", ty.ident);
+    let names = applied(actor, &ident);
+    let fields = actor.messages.iter().map(|message| {
+        let (cfgs, vis, name) = (cfgs(message), &message.vis, &message.ident);
+        let method = method_type(actor, message);
+        quote!(#cfgs #vis #name: ::core::marker::PhantomData<#method>)
+    });
+    (!actor.options.local).then(|| {
+        quote! {
+            #[doc(hidden)]
+            pub struct #ident #generics #bounds {
+                #(#fields,)*
+                __actor: ::core::marker::PhantomData<fn() -> #ty>,
+            }
+
+            impl #generics ::quorate::__private::HasMethods for #ty #bounds {
+                type Methods = #names;
+            }
+        }
+    })
 }
 
 /// Generates the struct of one message.
@@ -137,7 +164,7 @@ fn inline_call(actor: &Actor, message: &Message) -> TokenStream {
 fn travels(actor: &Actor, message: &Message) -> TokenStream {
     let (generics, bounds) = declared(actor);
     let (cfgs, method, reply) = (cfgs(message), method_type(actor, message), message.reply());
-    let args = tuple_type(actor, message);
+    let (args, is_mut) = (tuple_type(actor, message), message.is_mut());
     let reply_type = type_at("Reply", reply, reply);
     let reply_encoding = encoding_at(encoding::of(reply, &actor.generics), reply);
     let arguments = message.arguments().enumerate().map(|(index, param)| {
@@ -168,6 +195,7 @@ fn travels(actor: &Actor, message: &Message) -> TokenStream {
         impl #generics ::quorate::__private::HasReply for #method #bounds {
             #reply_type
             #reply_encoding
+            const IS_MUT: bool = #is_mut;
         }
     }
 }
@@ -218,6 +246,7 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
     let older = message.reminded_from(&mut Problems::default());
     let older = older.iter().map(|it| older_arguments(actor, message, it));
     let names = message.arguments().map(|it| it.name.unraw().to_string());
+    let comment = comment::summary(message.attributes(&["doc"]));
     quote! {
         #cfgs
         ::quorate::__private::IncomingMethod {
@@ -229,10 +258,10 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
                     port: ::quorate::ReplyPort::remote(__port, ::quorate::__private::encode_reply_of::<#method>),
                 })
             },
-            arguments: &::quorate::__private::Schema::Arguments(
+            arguments: &::quorate::__private::Schema::Named(#name, #comment, &::quorate::__private::Schema::Arguments(
                 &[#(#names),*],
                 <<#method as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SCHEMAS,
-            ),
+            )),
             reply: <#method as ::quorate::__private::HasReply>::SCHEMA,
             older: &[#(#older),*],
         }

@@ -35,7 +35,7 @@ pub(crate) fn expand(actor: &Actor) -> TokenStream {
     let public = public::expand(actor);
     let start = start::expand(actor);
     let (allow_lints, cfgs) = (allow_lints(), &actor.cfgs);
-    let envelope = method::envelope(actor);
+    let (envelope, names) = (method::envelope(actor), method::names(actor));
     let methods = actor
         .messages
         .iter()
@@ -55,6 +55,7 @@ pub(crate) fn expand(actor: &Actor) -> TokenStream {
             impl #generics ::quorate::__private::ActorMovesBetweenThreads<'_> for #ty #bounds {}
             #stand_ins
             #envelope
+            #names
             #(#methods)*
             #requests
             #implementation

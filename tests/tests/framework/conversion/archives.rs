@@ -14,7 +14,7 @@ use super::{Dice, apply, archive, layout};
 macro_rules! cart {
     () => {
         #[message]
-        pub(super) struct Cart {
+        pub(crate) struct Cart {
             flag: bool,
             lines: Vec<Line>,
             wide: (u8, i128, char, f32, ()),
@@ -30,7 +30,7 @@ macro_rules! cart {
             address: SocketAddr,
         }
 
-        pub(super) fn cart(seed: u64) -> Cart {
+        pub(crate) fn cart(seed: u64) -> Cart {
             let dice = &mut Dice(seed);
             let ip = dice.pick(&[IpAddr::from([1; 4]), IpAddr::from([2_u8; 16])]);
             Cart {
@@ -60,25 +60,25 @@ macro_rules! cart {
     };
 }
 
-mod old {
+pub(super) mod old {
     use super::*;
 
     #[message]
-    pub(super) struct Line {
+    pub(crate) struct Line {
         sku: String,
         count: u8,
         note: String,
     }
 
     #[message]
-    pub(super) enum Pay {
+    pub(crate) enum Pay {
         Cash,
         Gift(u8, Line),
     }
 
     #[message]
     #[derive(Default)]
-    pub(super) struct Unit {}
+    pub(crate) struct Unit {}
 
     fn line(dice: &mut Dice) -> Line {
         Line {
@@ -96,7 +96,7 @@ mod new {
 
     #[message]
     #[derive(Default)]
-    pub(super) struct Line {
+    pub(crate) struct Line {
         pub(super) note: String,
         #[ignorable]
         pub(super) tags: Vec<u64>,
@@ -108,7 +108,7 @@ mod new {
     }
 
     #[message]
-    pub(super) enum Pay {
+    pub(crate) enum Pay {
         Card { number: u64 },
         Gift(u8, Line),
         Cash,
@@ -116,7 +116,7 @@ mod new {
 
     #[message]
     #[derive(Default)]
-    pub(super) struct Unit {
+    pub(crate) struct Unit {
         #[ignorable]
         visits: u32,
     }

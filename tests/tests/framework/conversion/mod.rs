@@ -2,10 +2,12 @@
 //!
 //! - `archives`, `json`, `limits`: real types, compared with rkyv's own archives.
 //! - `random_types`: random pairs of types, compared with `model`.
+//! - `from_json`: the reader of JSON, with its fuzzer.
 //! - `damage`: a fuzzer of schemas and archives.
 
 pub mod archives;
 pub mod damage;
+pub mod from_json;
 pub mod json;
 pub mod limits;
 mod model;

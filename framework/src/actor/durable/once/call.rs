@@ -191,7 +191,7 @@ impl<M: Method> fmt::Debug for OnceCall<'_, M> {
 }
 
 /// Sends attempts until one has a final answer, or the time is over.
-async fn repeat<A: Actor>(
+pub(super) async fn repeat<A: Actor>(
     to: &RawRef<A>,
     method: &'static str,
     mut attempt: Attempt,

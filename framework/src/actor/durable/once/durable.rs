@@ -26,7 +26,7 @@ const BATCH_TIMEOUT: Duration = Duration::from_secs(30);
 const UNCONFIRMED: &str =
     "its receiver has not confirmed it within 30 s, and is either still busy or out of reach";
 /// The pause before a batch follows its receiver to another location.
-const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
+pub(super) const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
 
 impl<A: Actor> DurableReceiver for RawRef<A> {
     fn deliver<'a>(

@@ -3,6 +3,7 @@
 //! ```text
 //! call             the caller's side: sends attempts until one has an answer
 //! durable          the same for the messages of an outbox, which have numbers in place of keys
+//! encoded          calls whose arguments are an archive already, also to a ref of any type
 //! sending          the way of one attempt to its actor
 //! delivery         the actor's side: holds the reply back until the key is saved
 //! return_address   saves the reply of a durable call with its turn
@@ -15,6 +16,7 @@
 mod call;
 mod delivery;
 mod durable;
+mod encoded;
 mod return_address;
 mod sending;
 mod unnamed;
@@ -24,6 +26,8 @@ use std::time::Duration;
 pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub(crate) use self::delivery::{OnceDelivery, deliver, expect_attempts};
 pub(crate) use self::durable::DURABLE_ID;
+pub(crate) use self::encoded::AnyRef;
+pub use self::encoded::{EncodedCall, FailedCall};
 pub(crate) use self::unnamed::courier_of;
 use crate::actor::request::CallError;
 use crate::message::shape;

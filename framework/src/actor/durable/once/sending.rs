@@ -110,11 +110,7 @@ pub(super) fn send<A: Actor, M: Message>(
             let link = &*remote.link;
             match link.send(head, &mut |buf| encode(attempt, buf), Some(sender)) {
                 Ok(id) => id.map(|id| SentCall(link, id)),
-                Err(SendError::Full) => return Err(Failure::Refused(Refusal::Full)),
-                Err(SendError::Overloaded) => return Err(Failure::Lost(CallError::Overloaded)),
-                Err(SendError::Encode(error)) => return Err(not_encoded(error)),
-                Err(SendError::Down) if !follows => return Err(Failure::Lost(CallError::NodeDown)),
-                Err(SendError::Down | SendError::Gone) => return Err(gone),
+                Err(error) => return Err(not_sent(error, follows)),
             }
         }
         To::Local(_) | To::Redirected(_) => return Err(gone),
@@ -123,6 +119,17 @@ pub(super) fn send<A: Actor, M: Message>(
         let _sent = sent;
         unpack(reply.await.ok())
     })
+}
+
+/// Returns the failure of a request that a session has not taken.
+pub(super) fn not_sent(error: SendError, follows: bool) -> Failure {
+    match error {
+        SendError::Full => Failure::Refused(Refusal::Full),
+        SendError::Overloaded => Failure::Lost(CallError::Overloaded),
+        SendError::Encode(error) => Failure::Lost(CallError::not_encoded(&error)),
+        SendError::Down if !follows => Failure::Lost(CallError::NodeDown),
+        SendError::Down | SendError::Gone => Failure::Refused(Refusal::Gone),
+    }
 }
 
 /// Sends an attempt to an actor of this process whose type is not known, and waits for its reply.
@@ -141,18 +148,29 @@ pub(super) async fn send_to_endpoint<M: Message>(
     };
     let not_encoded = |error| Failure::Lost(CallError::not_encoded(&error));
     let body = Body::from_buf(archived(|buf| encode(attempt, buf)).map_err(not_encoded)?);
+    unpack(Some(call_endpoint(system, to, &head, &body).await))
+}
+
+/// Delivers a call to an actor of this process as a session would, and waits for its answer.
+pub(super) async fn call_endpoint(
+    system: &System,
+    to: Arc<dyn Endpoint>,
+    head: &MessageHead,
+    body: &Body,
+) -> Result<ReceivedReply, Failure> {
     let (sender, reply) = oneshot::channel();
     let caller = LocalCaller(system.clone(), Mutex::new(Some(sender)));
     let port = RemotePort::new(Arc::new(caller), RequestId(0));
-    (system
-        .clone()
-        .receive(move || to.deliver(&head, &body, Some(port), None)))
-    .map_err(Failure::Refused)?;
-    unpack(reply.await.ok())
+    (system.clone())
+        .receive(move || to.deliver(head, body, Some(port), None))
+        .map_err(Failure::Refused)?;
+    (reply.await).unwrap_or(Err(Failure::Lost(CallError::NodeDown)))
 }
 
 /// Takes the reply out of the answer to an attempt, if one has come.
-fn unpack(answer: Option<Result<ReceivedReply, Failure>>) -> Result<ReceivedReply, Failure> {
+pub(super) fn unpack(
+    answer: Option<Result<ReceivedReply, Failure>>,
+) -> Result<ReceivedReply, Failure> {
     let (body, system, sender) = answer.ok_or(Failure::Lost(CallError::NodeDown))??;
     let answer = decode_reply::<AttemptAnswer>(&body).map_err(|_| CallError::Malformed);
     let reply = answer.and_then(AttemptAnswer::into_reply);

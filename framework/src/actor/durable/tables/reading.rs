@@ -33,9 +33,9 @@ const FIRST_PAGE_ROWS: u16 = 64;
 #[non_exhaustive]
 pub enum ReadError {
     /// The store did not answer, for this reason. A later read may succeed.
-    Unavailable(String),
+    Unavailable(#[message(private)] String),
     /// An entry does not fit the types of the table. The text names the entry and the difference.
-    Unreadable(String),
+    Unreadable(#[message(private)] String),
 }
 
 /// The entries of a range, in the order of their keys. [`Context::range`] returns it.

@@ -1,0 +1,224 @@
+//! [`EncodedCall`]: a call whose arguments are an archive already, such as one from JSON.
+//!
+//! Each type of actor with a name compiles [`AnyRef`], so that has only the search for the actor.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::call::repeat;
+use super::durable::REDIRECT_PAUSE;
+use super::sending::{call_endpoint, locate, not_sent, unpack};
+use super::{Attempt, ID};
+use crate::actor::Actor;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::{RawRef, To};
+use crate::actor::refs::redirect::Waiter;
+use crate::actor::request::node_link::{
+    Endpoint, MessageHead, ReceivedReply, RemoteActor, SentCall, archived,
+};
+use crate::actor::request::{CallError, Failure, LONGEST, Refusal};
+use crate::actor::system::System;
+use crate::lease::fencing::FencingToken;
+use crate::message::schema::OwnMethod;
+use crate::message::{Body, FrameBuf, Message, encode};
+use crate::runtime::erased::BoxFuture;
+use crate::storage::{IDEMPOTENCY_KEY_BYTES_MAX, digest};
+use crate::{metrics, trace};
+
+/// A call of a caller that is no actor. Its result is the archive of the reply.
+#[derive(Debug)]
+pub struct EncodedCall {
+    /// A method of the actor.
+    pub method: OwnMethod,
+    /// The archive of the arguments, with its refs in their saved form.
+    pub arguments: Body,
+    /// The time for the whole call.
+    pub timeout: Duration,
+}
+
+/// The error of a call, and whether its method may have run. The error alone does not always tell.
+#[derive(Debug)]
+pub struct FailedCall {
+    /// The error.
+    pub error: CallError,
+    /// False only if it is certain that the method has not run.
+    pub may_have_been_handled: bool,
+}
+
+/// A ref of any type.
+pub(crate) trait AnyRef: Send + Sync {
+    /// Returns the present location of the actor, and its version.
+    fn locate(
+        &self,
+        outdated: u64,
+        waiter: Waiter,
+    ) -> BoxFuture<'_, Result<(AnyLocation, u64), Failure>>;
+}
+
+/// One instance of an actor of any type.
+pub(crate) enum AnyLocation {
+    Local(Arc<dyn Endpoint>),
+    Remote(Arc<RemoteActor>),
+}
+
+impl<A: Actor> AnyRef for RawRef<A> {
+    fn locate(
+        &self,
+        outdated: u64,
+        waiter: Waiter,
+    ) -> BoxFuture<'_, Result<(AnyLocation, u64), Failure>> {
+        Box::pin(async move {
+            let (at, version) = locate(self, outdated, waiter).await?;
+            match at.to {
+                To::Local(cell) => Ok((AnyLocation::Local(cell), version)),
+                To::Remote(remote) => Ok((AnyLocation::Remote(remote), version)),
+                To::Redirected(_) => Err(GONE),
+            }
+        })
+    }
+}
+
+const GONE: Failure = Failure::Refused(Refusal::Gone);
+
+impl EncodedCall {
+    /// Makes the call as [`Request::once`](crate::Request::once) does. The actor compares exactly
+    /// this archive with that of the first call, even if the arguments have a `HashMap`.
+    ///
+    /// # Errors
+    /// Those of `once`.
+    pub async fn once<A: Actor>(&self, to: &ActorRef<A>, key: &str) -> Result<Body, CallError> {
+        let reply = self.repeat(to, key, Duration::ZERO).await;
+        reply.inspect_err(|error| metrics::call_failed(A::NAME, self.method.name, error.label()))
+    }
+
+    /// Returns the reply that the actor keeps for this call and key. The method never runs.
+    ///
+    /// # Errors
+    /// Those of `once`.
+    pub async fn kept_reply<A: Actor>(
+        &self,
+        to: &ActorRef<A>,
+        key: &str,
+    ) -> Result<Option<Body>, CallError> {
+        // An actor refuses a call of this age, unless it has the key.
+        match self.repeat(to, key, Duration::MAX).await {
+            Err(CallError::TooOld) => Ok(None),
+            reply => reply.map(Some),
+        }
+    }
+
+    async fn repeat<A: Actor>(
+        &self,
+        to: &ActorRef<A>,
+        key: &str,
+        age: Duration,
+    ) -> Result<Body, CallError> {
+        let (attempt, timeout) = (self.attempt(key, age)?, self.timeout.min(LONGEST));
+        let reply = repeat(ActorRef::raw(to), self.method.name, attempt, timeout).await;
+        reply.map(|(reply, ..)| reply)
+    }
+
+    fn attempt(&self, key: &str, age: Duration) -> Result<Attempt, CallError> {
+        if key.len() > IDEMPOTENCY_KEY_BYTES_MAX {
+            return Err(CallError::KeyTooLong);
+        }
+        let arguments = self.arguments.as_bytes();
+        Ok(Attempt {
+            key: key.to_owned(),
+            age,
+            digest: digest(self.method.name, arguments),
+            id: self.method.id,
+            shape: self.method.shape,
+            arguments: arguments.to_vec(),
+        })
+    }
+
+    /// Calls an actor of the type with this wire name. The call follows the actor until it is
+    /// delivered, and is never repeated, also with an idempotency key.
+    pub(crate) async fn to_any(
+        &self,
+        system: &System,
+        (to, actor): (Option<Box<dyn AnyRef>>, &'static str),
+        key: Option<&str>,
+    ) -> Result<Body, FailedCall> {
+        let deadline = Instant::now() + self.timeout.min(LONGEST);
+        let calling = async {
+            let to = to.ok_or(GONE)?;
+            let Some(key) = key else {
+                let message = (self.method.id, self.method.shape, &self.arguments);
+                return follow(system, &*to, message, deadline).await;
+            };
+            let attempt = self.attempt(key, Duration::ZERO).map_err(Failure::Lost)?;
+            let body = archived(|buf| encode(&attempt, buf)).map(Body::from_buf);
+            let body = body.map_err(|error| Failure::Lost(CallError::not_encoded(&error)))?;
+            unpack(Some(
+                follow(system, &*to, (ID, Attempt::SHAPE, &body), deadline).await,
+            ))
+        };
+        let failed = |failure: Failure| {
+            let is_refused = matches!(failure, Failure::Refused(_));
+            let error = failure.into_error(actor, self.method.name);
+            FailedCall {
+                may_have_been_handled: !is_refused && error.may_have_been_handled(),
+                error,
+            }
+        };
+        calling.await.map(|(reply, ..)| reply).map_err(failed)
+    }
+}
+
+/// Sends a message to each location of its actor, until one does not refuse it.
+async fn follow(
+    system: &System,
+    to: &dyn AnyRef,
+    (id, shape, body): (u64, u64, &Body),
+    deadline: Instant,
+) -> Result<ReceivedReply, Failure> {
+    let mut outdated = 0;
+    loop {
+        let located = timeout_at(deadline, to.locate(outdated, Waiter::of_call(deadline))).await;
+        let (at, version) = located.map_err(|_| Failure::Refused(Refusal::Expired))??;
+        let head = MessageHead {
+            target: 0,
+            id,
+            shape,
+            token: FencingToken::NONE,
+            deadline: Some(deadline.saturating_duration_since(Instant::now())),
+            trace: trace::current(),
+        };
+        let sending = async {
+            match at {
+                AnyLocation::Local(endpoint) => call_endpoint(system, endpoint, &head, body).await,
+                AnyLocation::Remote(remote) => call_remote(&remote, head, body).await,
+            }
+        };
+        match timeout_at(deadline, sending).await {
+            Ok(Err(failure)) if failure.may_redirect() => {
+                outdated = failure.outdated_version(version);
+            }
+            Ok(answer) => return answer,
+            Err(_) => return Err(Failure::Lost(CallError::Timeout)),
+        }
+        sleep(REDIRECT_PAUSE).await;
+    }
+}
+
+async fn call_remote(
+    to: &RemoteActor,
+    mut head: MessageHead,
+    body: &Body,
+) -> Result<ReceivedReply, Failure> {
+    head.target = to.target;
+    let (sender, reply) = oneshot::channel();
+    let mut write = |buf: &mut FrameBuf<'_>| buf.append_archive(body);
+    let id = to.link.send(head, &mut write, Some(sender));
+    let id = id.map_err(|error| not_sent(error, true))?;
+    let _sent = id.map(|id| SentCall(&*to.link, id));
+    match reply.await {
+        Ok(Err(_)) if to.link.has_failed_to_connect() => Err(GONE),
+        answer => answer.unwrap_or(Err(Failure::Lost(CallError::NodeDown))),
+    }
+}

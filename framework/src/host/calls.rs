@@ -1,0 +1,106 @@
+//! The functions by which a host calls actors with archives, such as those that it makes of JSON.
+
+use rkyv::util::AlignedVec;
+
+use crate::__private::{HasReply, encode_reply_of};
+use crate::actor::Actor;
+use crate::actor::durable::once::{EncodedCall, FailedCall};
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::{IncomingMethod, Method, Request};
+use crate::actor::system::System;
+use crate::header::ref_name::RefName;
+use crate::message::codec::{Codec, Coded};
+use crate::message::form::Form;
+use crate::message::schema::{OwnMethod, Schema};
+use crate::message::{Body, Encodable, EncodeError, FrameBuf, encode};
+
+/// A method whose arguments and reply have archives, because its actor is not `local`.
+pub trait ArchivedMethod: Method {
+    /// Whether the method takes `&mut self`.
+    const IS_MUT: bool;
+
+    /// Returns the name and the types of the method.
+    fn own() -> OwnMethod {
+        incoming::<Self>().own()
+    }
+
+    /// Returns the request with these arguments; `None` if their Rust types refuse them.
+    fn request<'a>(
+        system: &System,
+        to: &'a ActorRef<Self::Actor>,
+        arguments: &Body,
+    ) -> Option<Request<'a, Self>> {
+        let decode = || (incoming::<Self>().decode)(arguments, RemotePort::none());
+        let method = Self::from_envelope(system.read_saved(decode).ok()?)?;
+        Some(Request::new(ActorRef::raw(to), method))
+    }
+
+    /// Returns the archive of a reply.
+    ///
+    /// # Errors
+    /// A field that is stored as JSON refuses its value.
+    fn archive_reply(reply: &Self::Reply) -> Result<Body, EncodeError>;
+}
+
+impl<M: Method + HasReply<Reply = <M as Method>::Reply>> ArchivedMethod for M {
+    const IS_MUT: bool = <M as HasReply>::IS_MUT;
+
+    fn archive_reply(reply: &<M as Method>::Reply) -> Result<Body, EncodeError> {
+        saved_form(&|buf| encode_reply_of::<M>(reply, buf))
+    }
+}
+
+fn incoming<M: Method>() -> &'static IncomingMethod<M::Actor> {
+    let wires = <M::Actor as Actor>::WIRE.zip(M::WIRE);
+    let method = wires.and_then(|(actor, method)| actor.method(method.id));
+    method.expect("only a method that travels has `HasReply`")
+}
+
+/// Returns the schema of a type.
+pub const fn schema_of<T: Encodable>() -> &'static Schema {
+    T::Codec::SCHEMA
+}
+
+/// Returns the archive of a value, with its refs in their saved form.
+///
+/// # Errors
+/// A field that is stored as JSON refuses its value.
+pub fn archive_value<T: Encodable>(value: &T) -> Result<Body, EncodeError> {
+    saved_form(&|buf| encode(&Coded::<T, T::Codec>::new(value), buf))
+}
+
+/// Reads an archive without refs; `None` if the type refuses it.
+pub fn read_value<T: Encodable>(archive: &Body) -> Option<T> {
+    T::Codec::read_whole(archive.access().ok()?).ok()
+}
+
+fn saved_form(
+    write: &dyn Fn(&mut FrameBuf<'_>) -> Result<(), EncodeError>,
+) -> Result<Body, EncodeError> {
+    let mut archive = AlignedVec::with_capacity(64);
+    Form::Saved.scope(|| write(&mut FrameBuf::new(&mut archive, usize::MAX)))?;
+    Ok(Body::from_buf(archive))
+}
+
+/// Returns the methods of the actors with a name. There are none if the system does not follow it.
+pub fn methods_of(system: &System, name: &RefName) -> Vec<OwnMethod> {
+    let interface = system.interface_of(name);
+    interface.map(|it| (it.methods)()).unwrap_or_default()
+}
+
+/// Calls one of the [methods](methods_of) of the actor with a name, whose type the caller does not
+/// know. The call is never repeated, also with an idempotency key.
+///
+/// # Errors
+/// Those of any call.
+pub async fn call_by_name(
+    system: &System,
+    name: &RefName,
+    call: &EncodedCall,
+    idempotency_key: Option<&str>,
+) -> Result<Body, FailedCall> {
+    let actor = system.interface_of(name).map_or("", |it| it.name);
+    let to = (system.any_ref(name), actor);
+    call.to_any(system, to, idempotency_key).await
+}

@@ -1,0 +1,93 @@
+//! JSON as an archive: the inverse of rule E10, by rule E13.
+//!
+//! Equal values get equal archives, whatever the order of their fields and entries, because calls
+//! with an idempotency key compare hashes of archives.
+//!
+//! ```text
+//! reader   checks JSON against a layout, and makes a value of it
+//! tokens   takes one level of JSON apart, by serde_json
+//! texts    numbers, times, ids and bytes, from their texts
+//! value    a value without its Rust type, and its archive
+//! ```
+
+mod reader;
+mod texts;
+mod tokens;
+mod value;
+
+use std::fmt;
+
+use self::reader::JsonReader;
+use super::Layout;
+use crate::message::Body;
+
+/// The most characters of a sender's text that an error repeats.
+const QUOTED_CHARS_MAX: usize = 100;
+
+/// The reason why a text is not the JSON of a type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JsonError {
+    /// The JSON Pointer of the wrong value, by RFC 6901. Empty for the whole text.
+    pub pointer: String,
+    /// Continues a sentence that begins with that value.
+    pub problem: String,
+    /// Whether the value may be valid, and exceeds a limit of size.
+    pub is_too_large: bool,
+}
+
+impl Layout {
+    /// Returns the archive of the value that a text describes. `supplied` has the names and the
+    /// JSON of further fields of the outermost object, which the text itself must not have.
+    ///
+    /// The archive is valid, but the Rust type may refuse its value, such as a date out of range.
+    ///
+    /// # Errors
+    /// The text is no JSON, does not fit this type, or its archive would not fit into a message.
+    pub fn read_json(&self, text: &[u8], supplied: &[(&str, String)]) -> Result<Body, JsonError> {
+        if self.has_opaque_part() {
+            return Err(JsonError::new("has a type that has no JSON"));
+        }
+        let value = JsonReader::new().root(self, tokens::document(text)?, supplied)?;
+        value.archive(self).map_err(|_| JsonError::too_large())
+    }
+}
+
+impl JsonError {
+    fn new(problem: impl Into<String>) -> Self {
+        Self {
+            pointer: String::new(),
+            problem: problem.into(),
+            is_too_large: false,
+        }
+    }
+
+    fn must_be(expected: impl fmt::Display) -> Self {
+        Self::new(format!("must be {expected}"))
+    }
+
+    fn too_large() -> Self {
+        Self {
+            is_too_large: true,
+            ..Self::new("is too large for one message; send it in parts")
+        }
+    }
+
+    /// Says that the wrong value lies in this field or element.
+    fn within(mut self, step: impl fmt::Display) -> Self {
+        let step = format!("{:.QUOTED_CHARS_MAX$}", step.to_string());
+        let escaped = step.replace('~', "~0").replace('/', "~1");
+        self.pointer.insert_str(0, &format!("/{escaped}"));
+        self
+    }
+}
+
+impl fmt::Display for JsonError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &*self.pointer {
+            "" => write!(f, "the JSON {}", self.problem),
+            pointer => write!(f, "`{pointer}` {}", self.problem),
+        }
+    }
+}
+
+impl std::error::Error for JsonError {}

@@ -1,0 +1,242 @@
+//! [`JsonReader`]: checks JSON against a layout. Its cases mirror those of `schema/json.rs`.
+
+use std::borrow::Cow;
+
+use super::tokens::{self, Token};
+use super::value::Parsed;
+use super::{JsonError, texts};
+use crate::message::schema::layout::{LaidField, LaidVariant, Layout, Structure};
+
+/// The most values in one text, with those that it leaves out. Each takes 32 bytes of memory.
+const VALUES_MAX: usize = 1 << 20;
+
+type Read<'a> = Result<Parsed<'a>, JsonError>;
+type ReadAll<'a> = Result<Vec<Parsed<'a>>, JsonError>;
+
+pub(super) struct JsonReader {
+    values_left: usize,
+}
+
+impl JsonReader {
+    pub(super) fn new() -> Self {
+        Self {
+            values_left: VALUES_MAX,
+        }
+    }
+
+    pub(super) fn root<'a>(
+        &mut self,
+        layout: &Layout,
+        json: Token<'a>,
+        supplied: &'a [(&str, String)],
+    ) -> Read<'a> {
+        match &layout.structure {
+            Structure::Record(fields) if !supplied.is_empty() => {
+                self.named_fields(fields, json, supplied).map(Parsed::Parts)
+            }
+            _ => self.value(layout, json),
+        }
+    }
+
+    fn value<'a>(&mut self, layout: &Layout, json: Token<'a>) -> Read<'a> {
+        let left = self.values_left.checked_sub(1);
+        self.values_left = left.ok_or_else(JsonError::too_large)?;
+        match (&layout.structure, &*layout.word) {
+            (Structure::Opaque | Structure::Stream(_), _) => {
+                Err(JsonError::new("has a type that has no JSON"))
+            }
+            (Structure::Plain, _) => texts::plain(layout, json),
+            (Structure::Text, _) => text(json).map(Parsed::Text),
+            (_, "json" | "serde") => Ok(Parsed::Text(json.compact()?.into())),
+            _ if layout.is_ref() => actor_ref(json),
+            (Structure::StoredAs(number), "nonzero") => match self.value(number, json)? {
+                Parsed::Signed(0) | Parsed::Unsigned(0) => Err(JsonError::new("must not be 0")),
+                number => Ok(number),
+            },
+            (Structure::StoredAs(form), word) => {
+                texts::stored_form(word, json).unwrap_or_else(|| self.value(form, json))
+            }
+            (Structure::List(element), "vec") if element.word == "u8" => texts::bytes(json),
+            (Structure::List(element), "vec") => self.list(element, json).map(Parsed::Parts),
+            (Structure::List(element), "set") => sorted(self.list(element, json)?, |it| it),
+            (Structure::List(entry), _) => self.map(entry, json),
+            (Structure::Array(length, element), _) => {
+                let elements = exactly(*length, json)?;
+                self.each(elements, |_| element).map(Parsed::Parts)
+            }
+            (Structure::Boxed(content) | Structure::Nested(content), _) => {
+                self.value(content, json)
+            }
+            (Structure::Record(fields), "tuple") => self.tuple(fields, json).map(Parsed::Parts),
+            (Structure::Record(fields), _) => self.fields(fields, json).map(Parsed::Parts),
+            (Structure::Union(_), "option") if json.is_null() => Ok(Parsed::Variant(0, Vec::new())),
+            (Structure::Union(variants), "option") => {
+                Ok(Parsed::Variant(1, self.fields(&variants[1].fields, json)?))
+            }
+            (Structure::Union(variants), _) => self.variant(variants, json),
+        }
+    }
+
+    fn list<'a>(&mut self, element: &Layout, json: Token<'a>) -> ReadAll<'a> {
+        let elements = json.array().ok_or_else(|| JsonError::must_be("an array"))?;
+        self.each(elements, |_| element)
+    }
+
+    fn tuple<'a>(&mut self, fields: &[LaidField], json: Token<'a>) -> ReadAll<'a> {
+        self.each(exactly(fields.len(), json)?, |index| &fields[index].layout)
+    }
+
+    fn each<'a, 'l>(
+        &mut self,
+        elements: Vec<Token<'a>>,
+        layout: impl Fn(usize) -> &'l Layout,
+    ) -> ReadAll<'a> {
+        let read = |(index, json)| {
+            let value = self.value(layout(index), json);
+            value.map_err(|error| error.within(index))
+        };
+        elements.into_iter().enumerate().map(read).collect()
+    }
+
+    fn map<'a>(&mut self, entry: &Layout, json: Token<'a>) -> Read<'a> {
+        let value = match entry.structure.parts()[..] {
+            [key, value] if key.word == "string" => value,
+            _ => return sorted(self.list(entry, json)?, key_of),
+        };
+        let mut members = members(json)?;
+        members.sort_by(|a, b| a.0.cmp(&b.0));
+        if let Some([(key, _), _]) = members.array_windows().find(|[a, b]| a.0 == b.0) {
+            return Err(twice().within(key));
+        }
+        let read = |(key, json)| match self.value(value, json) {
+            Ok(value) => Ok(Parsed::Parts(vec![Parsed::Text(key), value])),
+            Err(error) => Err(error.within(key)),
+        };
+        let entries: ReadAll<'a> = members.into_iter().map(read).collect();
+        entries.map(Parsed::Parts)
+    }
+
+    fn variant<'a>(&mut self, variants: &[LaidVariant], json: Token<'a>) -> Read<'a> {
+        let find = |name: &str| variants.iter().find(|it| it.name == name);
+        if let Some(name) = json.string() {
+            if let Some(variant) = find(&name).filter(|it| it.fields.is_empty()) {
+                return Ok(Parsed::Variant(variant.tag, Vec::new()));
+            }
+        } else if let Some([(name, json)]) = json.object().as_deref()
+            && let Some(variant) = find(name).filter(|it| !it.fields.is_empty())
+        {
+            let fields = self.fields(&variant.fields, *json);
+            let fields = fields.map_err(|error| error.within(name))?;
+            return Ok(Parsed::Variant(variant.tag, fields));
+        }
+        let forms = variants.iter().map(|it| match it.fields[..] {
+            [] => format!("\"{}\"", it.name),
+            _ => format!("{{\"{}\": ..}}", it.name),
+        });
+        let forms = forms.collect::<Vec<_>>().join(", ");
+        Err(JsonError::must_be(format_args!("one of {forms}")))
+    }
+
+    /// Reads the fields of a struct or a variant. As with serde, a newtype is its content.
+    fn fields<'a>(&mut self, fields: &[LaidField], json: Token<'a>) -> ReadAll<'a> {
+        match fields {
+            [only] if only.name == "0" => Ok(vec![self.value(&only.layout, json)?]),
+            [first, ..] if first.name == "0" => self.tuple(fields, json),
+            _ => self.named_fields(fields, json, &[]),
+        }
+    }
+
+    fn named_fields<'a>(
+        &mut self,
+        fields: &[LaidField],
+        json: Token<'a>,
+        supplied: &'a [(&str, String)],
+    ) -> ReadAll<'a> {
+        let supplied = |field: &LaidField| supplied.iter().find(|it| it.0 == field.name);
+        let open = || (fields.iter().enumerate()).filter(|(_, it)| supplied(it).is_none());
+        let mut given = vec![None; fields.len()];
+        for (name, json) in members(json)? {
+            let Some((index, _)) = open().find(|(_, it)| it.name == name) else {
+                return Err(unknown_field(open().map(|(_, it)| &*it.name)).within(name));
+            };
+            if given[index].replace(json).is_some() {
+                return Err(twice().within(name));
+            }
+        }
+        let mut read = |field: &LaidField, given: Option<Token<'a>>| {
+            let json = match (supplied(field), given) {
+                (Some((_, text)), _) => tokens::document(text.as_bytes())?,
+                (None, Some(json)) => json,
+                (None, None) if matches!(&*field.layout.word, "option" | "()") => Token::NULL,
+                (None, None) => return Err(JsonError::new("is missing")),
+            };
+            self.value(&field.layout, json)
+        };
+        let fields = fields.iter().zip(given);
+        fields
+            .map(|(field, given)| read(field, given).map_err(|error| error.within(&field.name)))
+            .collect()
+    }
+}
+
+fn text(json: Token<'_>) -> Result<Cow<'_, str>, JsonError> {
+    let expected = || JsonError::must_be("a string of Unicode characters");
+    json.string().ok_or_else(expected)
+}
+
+fn members(json: Token<'_>) -> Result<Vec<(Cow<'_, str>, Token<'_>)>, JsonError> {
+    json.object().ok_or_else(|| JsonError::must_be("an object"))
+}
+
+fn exactly(length: usize, json: Token<'_>) -> Result<Vec<Token<'_>>, JsonError> {
+    let elements = json.array().filter(|it| it.len() == length);
+    elements.ok_or_else(|| JsonError::must_be(format_args!("an array of {length} elements")))
+}
+
+/// Returns the saved form of a ref, which has only its name and its key (rule W41).
+fn actor_ref(json: Token<'_>) -> Read<'static> {
+    let members = json.object().unwrap_or_default();
+    let member = |name| members.iter().find(|it| it.0 == name)?.1.string();
+    let node = match (member("name"), member("key")) {
+        (Some(name), Some(key)) if members.len() == 2 => format!("\0n{name}\0{key}"),
+        _ if json.is_null() => String::new(),
+        _ => return Err(JsonError::must_be("an object with `name` and `key`")),
+    };
+    let zero = || Parsed::Unsigned(0);
+    Ok(Parsed::Parts(vec![
+        Parsed::Text(node.into()),
+        zero(),
+        zero(),
+    ]))
+}
+
+/// Sorts the elements of a set or the entries of a map, whose keys must differ.
+fn sorted<'a>(
+    elements: Vec<Parsed<'a>>,
+    key: for<'v> fn(&'v Parsed<'a>) -> &'v Parsed<'a>,
+) -> Read<'a> {
+    let mut all: Vec<_> = elements.into_iter().enumerate().collect();
+    all.sort_by(|a, b| key(&a.1).cmp(key(&b.1)));
+    if let Some([_, (index, _)]) = all.array_windows().find(|[a, b]| key(&a.1) == key(&b.1)) {
+        return Err(twice().within(index));
+    }
+    Ok(Parsed::Parts(all.into_iter().map(|it| it.1).collect()))
+}
+
+fn key_of<'v, 'a>(entry: &'v Parsed<'a>) -> &'v Parsed<'a> {
+    match entry {
+        Parsed::Parts(key_and_value) => &key_and_value[0],
+        other => other,
+    }
+}
+
+fn twice() -> JsonError {
+    JsonError::new("is given twice")
+}
+
+fn unknown_field<'n>(known: impl Iterator<Item = &'n str>) -> JsonError {
+    JsonError::new(match known.collect::<Vec<_>>().join("`, `") {
+        known if known.is_empty() => "is not known; the object must be empty".to_owned(),
+        known => format!("is not known; the object may have `{known}`"),
+    })
+}
