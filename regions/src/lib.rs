@@ -78,6 +78,7 @@
 //!
 //! - [`config`] describes each key of `regions.toml`, and [`joining`] the failures of a start.
 //! - [`serving`] runs a server beside the actors, and stops both in order.
+//! - `gateway`, with the feature of that name, lets other languages call actors with JSON.
 //! - [`operating`] has the status and the events of the cluster, and moves singletons.
 //! - `testing`, with the feature `test-util`, runs a whole cluster inside of one test.
 //!
@@ -133,11 +134,13 @@
 //! sharding     keyed actors and supervised children, and the refs to them
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
 //! groups       the members of groups on all nodes
+//! json_reply   the reply of a method as JSON, for the command and the gateway
 //! terminal     lines, tables and colours for the command
 //! backup       backups and restores; only its `client` uses `admin` and `node`
 //! archive      the command's side of an archive: follows, merges and reads it
 //! admin        answers operators and their command
 //! node         starts and stops all parts of a node; the types that a user holds
+//! gateway      routes of HTTP that call actors with JSON, and their OpenAPI document
 //! cli          the command `quorate`
 //! ```
 //!
@@ -201,6 +204,8 @@ pub mod id;
 pub mod joining;
 #[cfg_attr(not(feature = "cli"), allow(dead_code, unused_imports))]
 mod journal;
+#[cfg(any(feature = "admin", feature = "gateway"))]
+mod json_reply;
 pub mod keyed;
 #[doc(hidden)]
 pub mod lease;

@@ -37,7 +37,7 @@ impl AuditedKeys {
 }
 
 /// Returns a name as `carts@eu`, or as `carts` if it has neither a place nor a region.
-fn with_place(name: &str) -> String {
+pub(crate) fn with_place(name: &str) -> String {
     let regional = name.strip_prefix("region:");
     match regional.and_then(|it| it.split_once('/')) {
         Some((region, name)) => format!("{name}@{region}"),

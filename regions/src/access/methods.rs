@@ -22,7 +22,7 @@ pub(super) fn right_of(actor: &str, method: &str) -> Right {
             "Inspector",
             "keys" | "state" | "request_state" | "unsent" | "workflows" | "drain" | "force_drain"
             | "hand_off" | "retire" | "move_records" | "change_regions" | "set_scope"
-            | "act_on_key" | "unrevoke",
+            | "act_on_key" | "unrevoke" | "methods" | "call",
         ) => Right::Locate,
         ("DiskReporter", "problems")
         | ("Inspector", "status" | "moves" | "plan" | "metrics" | "records") => Right::View,

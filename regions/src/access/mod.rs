@@ -24,6 +24,8 @@ mod watched;
 
 pub(crate) use self::audit::{AuditEntry, AuditResult, AuditedAction};
 pub(crate) use self::audited_keys::AuditedKeys;
+#[cfg(feature = "admin")]
+pub(crate) use self::audited_keys::with_place;
 pub(crate) use self::file::{AccessRules, matches_dns_name};
 pub(crate) use self::in_use::CredentialUse;
 pub(crate) use self::principal::{ANONYMOUS, Principal};

@@ -97,7 +97,8 @@ impl Principal {
         self.refuse(action, why)
     }
 
-    fn check_use(
+    /// As [`require`](Self::require), and a call must be for one of the principal's names.
+    pub(crate) fn check_use(
         &self,
         right: Right,
         label: Option<&str>,

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use super::calls::{CallRequest, JsonCallEnd};
 use super::move_records::MoveProgress;
 use super::node::{AdminReply, FORBIDDEN};
 use super::regions::{ChangeOrder, ChangeProgress, ChangeStage};
@@ -17,6 +18,8 @@ use crate::sharding::KeyAction;
 pub(super) struct AuditedCommand {
     right: Right,
     action: AuditedAction,
+    /// The name of the actors that the command uses, which the rights of a client must cover.
+    label: Option<String>,
     /// Judges an answer that is no error.
     result_of: fn(&str) -> AuditResult,
 }
@@ -142,11 +145,28 @@ impl AuditedCommand {
         }
     }
 
+    pub(super) fn methods(name: &str, label: String) -> Self {
+        Self {
+            label: Some(label),
+            ..Self::new(Right::Call, AuditedAction::new("methods", name))
+        }
+    }
+
+    pub(super) fn call(name: &str, label: String, call: &CallRequest) -> Self {
+        let action = AuditedAction::new("call", name).key(call.key.as_deref());
+        Self {
+            label: Some(label),
+            result_of: result_of_call,
+            ..Self::new(Right::Call, action.detail(&call.method))
+        }
+    }
+
     fn new(right: Right, action: AuditedAction) -> Self {
         let result_of = |_: &str| AuditResult::Done;
         Self {
             right,
             action,
+            label: None,
             result_of,
         }
     }
@@ -157,6 +177,10 @@ impl AuditedCommand {
         principal: Option<Arc<Principal>>,
         work: impl Future<Output = AdminReply>,
     ) -> AdminReply {
+        if let Some((principal, label)) = principal.as_ref().zip(self.label.as_deref()) {
+            let allowed = principal.check_use(self.right, Some(label), || self.action.clone());
+            allowed.map_err(|why| (FORBIDDEN, why))?;
+        }
         let entry = AuditEntry::begin(principal, self.right, || self.action);
         let (entry, answer) = (entry.map_err(|why| (FORBIDDEN, why))?, work.await);
         entry.end(
@@ -182,5 +206,12 @@ fn result_of_change(progress: &str) -> AuditResult {
         Ok(ChangeStage::Done(_)) => AuditResult::Done,
         Ok(ChangeStage::Refused(_)) => AuditResult::Failed,
         _ => AuditResult::Begun,
+    }
+}
+
+fn result_of_call(end: &str) -> AuditResult {
+    match serde_json::from_str(end) {
+        Ok(JsonCallEnd::Reply(_) | JsonCallEnd::Unprinted(_)) => AuditResult::Done,
+        _ => AuditResult::Failed,
     }
 }

@@ -1,14 +1,15 @@
 //! The actor through which each node answers operators at other nodes, and the command `quorate`.
 
-use quorate::host::erased;
+use quorate::host::{JsonStyle, erased};
 use quorate::prelude::*;
 
-use crate::access::Principal;
+use crate::access::{Principal, Right};
 use crate::hosting::UnsentRequest;
 use crate::id::SingletonScope;
 use crate::sharding::KeyAction;
 
 use super::audited::AuditedCommand;
+use super::calls::CallRequest;
 use super::node::{AdminNode, AdminReply, json, metrics};
 use super::state::StateRequest;
 use super::workflows::WorkflowRequest;
@@ -263,6 +264,25 @@ impl Inspector {
         let command = AuditedCommand::workflows(&name, &request);
         self.carry_out(command, reply, |node| async move {
             node.workflows(&name, request).await
+        });
+    }
+
+    /// Returns the methods of a name, as JSON.
+    pub(crate) fn methods(&mut self, name: String, reply: ReplyPort<AdminReply>) {
+        let command = AuditedCommand::methods(&name, self.node.label_to_call(&name));
+        self.carry_out(command, reply, |node| async move { node.methods(&name) });
+    }
+
+    /// Calls an actor, and returns the end of the call as JSON. Only a role that may read the saved
+    /// data sees private fields.
+    pub(crate) fn call(&mut self, name: String, call: CallRequest, reply: ReplyPort<AdminReply>) {
+        let command = AuditedCommand::call(&name, self.node.label_to_call(&name), &call);
+        let style = JsonStyle {
+            hides_private: Principal::of(&reply).is_some_and(|it| !it.has(Right::Read)),
+            quotes_wide_integers: false,
+        };
+        self.carry_out(command, reply, |node| async move {
+            node.call(&name, call, style).await
         });
     }
 

@@ -4,6 +4,7 @@
 //! - `names`: finds the name that an operator has typed.
 //! - `records`: amounts, disks and keys; `move_records` moves a name to another store.
 //! - `state`: the saved state, the tables and the unsent messages of one actor.
+//! - `calls`: lists the methods of a name, and calls one with JSON.
 //! - `workflows`: lists workflows, and shows or cancels one.
 //! - `backup`: passes the requests of the commands `backup` and `restore` on.
 //! - `regions`: adds and removes regions; `scopes` changes the scope of a name, by `scope_plan`.
@@ -19,6 +20,7 @@
 
 mod audited;
 pub(crate) mod backup;
+mod calls;
 mod gauges;
 mod http;
 mod inspector;
@@ -40,6 +42,9 @@ mod tls;
 mod tree;
 mod workflows;
 
+pub(crate) use self::calls::CallableNames;
+#[cfg(feature = "cli")]
+pub(crate) use self::calls::{CallRequest, JsonCallEnd, JsonMethod};
 pub(crate) use self::gauges::update as update_metrics;
 #[cfg(feature = "cli")]
 pub(crate) use self::inspector::{INSPECTOR, Inspector, drain};

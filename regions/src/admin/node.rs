@@ -74,6 +74,7 @@ pub(crate) struct NodeParts {
     pub(crate) fail_over_max: Duration,
     /// The records of keyed actors and cluster supervisors.
     pub(crate) names: Vec<NamedRecords>,
+    pub(crate) callable: super::CallableNames,
     #[cfg(feature = "workflows")]
     pub(crate) workflows: Vec<crate::sharding::KeyedActors<crate::workflow::WorkflowActor>>,
     pub(crate) keeps_records: bool,

@@ -57,7 +57,7 @@ impl AdminNode {
 }
 
 #[cfg(feature = "workflows")]
-mod answers {
+pub(super) mod answers {
     use std::time::Duration;
 
     use futures_util::future::try_join_all;
@@ -78,7 +78,7 @@ mod answers {
     type Actors = KeyedActors<WorkflowActor>;
 
     /// Returns the actors of the kind and the place that have this name with its scope.
-    pub(super) fn find(kinds: &[Actors], name: &str) -> Option<Actors> {
+    pub(in crate::admin) fn find(kinds: &[Actors], name: &str) -> Option<Actors> {
         let placed = kinds
             .iter()
             .flat_map(|kind| kind.places().map(|it| kind.at(it)));

@@ -130,6 +130,13 @@ pub(super) enum Question {
         #[arg(long, requires = "table", value_name = "COUNT")]
         limit: Option<usize>,
     },
+    /// List the methods of a name, with their arguments and replies
+    Methods {
+        /// A singleton, the name of keyed actors or of a cluster supervisor, or a kind of workflows
+        name: String,
+    },
+    /// Call a method of one actor, or start or signal a workflow, and print the reply as JSON
+    Call(super::calls::CallArguments),
     /// List the durable messages that have not arrived, and retry or drop them
     Messages(super::messages::MessageChoice),
     /// List the workflows of a kind that have not ended, or show or cancel one

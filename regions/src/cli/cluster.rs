@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
 use super::messages::MessageChoice;
-use super::{Exit, disks, keys, move_records, nodes, records, regions};
+use super::{Exit, calls, disks, keys, move_records, nodes, records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
     AdminReply, ChangeOrder, ChangeProgress, FORBIDDEN, INSPECTOR, Inspector, JsonRecords,
@@ -134,6 +134,8 @@ async fn answer(
                 }
             }
         }
+        Question::Methods { name } => calls::methods(client, region, printer, &name).await?,
+        Question::Call(call) => call.run(client, region, printer).await?,
         Question::Messages(choice) => messages(client, region, printer, &choice).await?,
         Question::Workflows(choice) => {
             let first = any_inspector(client, region).await?;
@@ -372,7 +374,7 @@ fn show_overview(printer: &mut Printer<'_>, (found, records): &Overview) -> Exit
 
 /// Asks `first`, and then the other nodes until one knows the name and the question. Nodes may have
 /// different programs and releases.
-async fn ask_about_name<F: Future<Output = Result<AdminReply, CallError>>>(
+pub(super) async fn ask_about_name<F: Future<Output = Result<AdminReply, CallError>>>(
     client: &Client,
     first: ActorRef<Inspector>,
     question: impl Fn(ActorRef<Inspector>) -> F,
@@ -420,7 +422,10 @@ async fn inspector_of(client: &Client, node: &str) -> Result<ActorRef<Inspector>
 }
 
 /// Finds the inspector of any node, of this region if possible.
-async fn any_inspector(client: &Client, region: &str) -> Result<ActorRef<Inspector>, String> {
+pub(super) async fn any_inspector(
+    client: &Client,
+    region: &str,
+) -> Result<ActorRef<Inspector>, String> {
     first_inspector(client, |other| other != region).await
 }
 

@@ -13,6 +13,7 @@
 //! - `nodes`: asks each member about itself.
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
 //! - `keys`: the commands that act on one key; `messages` acts on many unsent messages.
+//! - `calls`: lists the methods of a name, and calls one.
 //! - `workflows`: lists workflows, and shows or cancels one.
 //! - `regions`: follows the addition and the removal of regions.
 //! - `backup`: takes, checks, exports and restores backups; `archive` keeps every save.
@@ -21,6 +22,7 @@ mod answers;
 mod archive;
 mod arguments;
 mod backup;
+mod calls;
 mod check;
 mod check_database;
 mod cluster;

@@ -56,6 +56,8 @@ pub struct ClusterBuilder {
     schemas: Option<String>,
     pub(super) types: ProgramTypes,
     pub(super) confined: ConfinedByProgram,
+    #[cfg(feature = "admin")]
+    pub(super) callable: crate::admin::CallableNames,
 }
 
 impl ClusterBuilder {
@@ -70,6 +72,8 @@ impl ClusterBuilder {
             schemas: None,
             types: ProgramTypes::default(),
             confined: ConfinedByProgram::default(),
+            #[cfg(feature = "admin")]
+            callable: crate::admin::CallableNames::default(),
         }
     }
 
@@ -369,6 +373,8 @@ impl ClusterBuilder {
             indexes,
             schemas,
             confined,
+            #[cfg(feature = "admin")]
+            callable,
             ..
         } = self;
         let config = config.with_agreed_settings().map_err(JoinError::Config)?;
@@ -386,6 +392,8 @@ impl ClusterBuilder {
             node.app.add_effect(function);
         }
         let mut registrar = Registrar::new(&config, &node, older, indexes, confined);
+        #[cfg(feature = "admin")]
+        (registrar.callable = callable);
         let mut typed = BTreeMap::new();
         for (name, make) in registrations {
             if typed.contains_key(name) {
@@ -394,6 +402,8 @@ impl ClusterBuilder {
             typed.insert(name, make(&mut registrar)?);
         }
         node.names = registrar.records;
+        #[cfg(feature = "admin")]
+        (admin.callable = registrar.callable);
         #[cfg(all(feature = "admin", feature = "workflows"))]
         (node.workflows).extend(typed.values().filter_map(|it| it.downcast_ref().cloned()));
         let (mut singletons, mut resources) = (registrar.resources, BTreeMap::new());

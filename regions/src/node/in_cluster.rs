@@ -24,7 +24,7 @@ pub(super) fn instance_in<A: Actor>(refs: &SingletonRefs<A>, region: &str) -> Ac
 }
 
 /// The names of a node. Its system keeps them weakly.
-pub(super) struct NodeNames {
+pub(crate) struct NodeNames {
     /// The `SingletonRefs<A>`, `KeyedActors<A>` or `ClusterSupervisor<A, T>` of each name.
     pub(super) typed: BTreeMap<&'static str, Box<dyn Any + Send + Sync>>,
     pub(super) groups: Arc<NodeGroups>,
@@ -32,7 +32,7 @@ pub(super) struct NodeNames {
 
 /// The error of each method is the text for the programmer.
 impl NodeNames {
-    fn of(system: &System) -> Result<Arc<Self>, String> {
+    pub(crate) fn of(system: &System) -> Result<Arc<Self>, String> {
         system.owning_cluster().ok_or_else(|| {
             let name = system.name();
             format!("the system {name:?} belongs to no running cluster; spawn the actor by `cluster.system().spawn(..)`")
@@ -51,13 +51,16 @@ impl NodeNames {
         Ok(instance_in(&self.singleton_refs(name)?, region))
     }
 
-    fn singleton_refs<A: Actor>(&self, name: Name<A>) -> Result<SingletonRefs<A>, String> {
+    pub(crate) fn singleton_refs<A: Actor>(
+        &self,
+        name: Name<A>,
+    ) -> Result<SingletonRefs<A>, String> {
         self.get(name.as_str()).ok_or_else(|| {
             format!("no singleton \"{name}\" of this type is registered; add it with `ClusterBuilder::singleton` or `follow`")
         })
     }
 
-    pub(super) fn keyed<A: Actor>(&self, name: Name<A>) -> Result<KeyedActors<A>, String> {
+    pub(crate) fn keyed<A: Actor>(&self, name: Name<A>) -> Result<KeyedActors<A>, String> {
         self.get(name.as_str()).ok_or_else(|| {
             format!("no keyed actors \"{name}\" of this type are registered; add them with `ClusterBuilder::keyed` or `follow_keyed`")
         })

@@ -47,6 +47,8 @@ pub use error::{ClientError, FindError, JoinError};
 #[cfg(feature = "cli")]
 pub(crate) use explorer::Explorer;
 pub use guard::guard;
+#[cfg(feature = "gateway")]
+pub(crate) use in_cluster::NodeNames;
 pub use in_cluster::{InCluster, InGroup, InPlace};
 pub use main_error::MainError;
 #[cfg(feature = "test-util")]

@@ -40,6 +40,8 @@ pub(super) struct Registrar<'a> {
     /// The singletons and shards whose leases this node watches.
     pub(super) resources: Vec<RegisteredResource>,
     pub(super) records: Vec<NamedRecords>,
+    #[cfg(feature = "admin")]
+    pub(super) callable: crate::admin::CallableNames,
     /// The label of the name to which each resource belongs.
     owners: BTreeMap<ResourceName, &'static str>,
 }
@@ -70,6 +72,8 @@ impl<'a> Registrar<'a> {
             running: RunningActors::new(config.actors_max()),
             resources: Vec::new(),
             records: Vec::new(),
+            #[cfg(feature = "admin")]
+            callable: crate::admin::CallableNames::default(),
             owners: BTreeMap::new(),
         }
     }
@@ -88,7 +92,7 @@ impl<'a> Registrar<'a> {
             return Err(JoinError::PlacesOfSingleton(text));
         }
         let refs = Places::new(self.config, text, |placed| {
-            self.allow_audit(&placed);
+            self.tell_operators(&placed, false);
             if placed.is_foreign(self.config) {
                 return self.locator.singleton(&placed, &self.system);
             }
@@ -114,7 +118,7 @@ impl<'a> Registrar<'a> {
         actors: &MakeShardFactory,
     ) -> Result<Places<Arc<KeyedName>>, JoinError> {
         Places::new(self.config, name, |placed| {
-            self.allow_audit(&placed);
+            self.tell_operators(&placed, true);
             if placed.is_foreign(self.config) {
                 return self.locator.keyed(&placed, &self.system);
             }
@@ -123,8 +127,12 @@ impl<'a> Registrar<'a> {
         })
     }
 
-    /// Lets the audit log have the keys of a name, unless it is confined to other regions (J4).
-    fn allow_audit(&self, placed: &PlacedName) {
+    /// Lets operators call a name, and the audit log have its keys, unless it is confined to other
+    /// regions (J4).
+    #[cfg_attr(not(feature = "admin"), expect(unused_variables))]
+    fn tell_operators(&mut self, placed: &PlacedName, has_keys: bool) {
+        #[cfg(feature = "admin")]
+        self.callable.add(placed, has_keys);
         let name = format!("{}/{}", placed.scope, placed.label);
         let confined = self.config.confined().get(&name);
         if confined.is_none_or(|it| it.confinement.allows(self.config.node.region.as_str())) {

@@ -35,6 +35,11 @@ impl ClusterBuilder {
         workflow: Workflow<I, O, E>,
     ) -> Self {
         (workflow.stored_types().into_iter()).for_each(|it| self.types.add_stored(it));
+        #[cfg(feature = "admin")]
+        (self.callable.workflows).insert(
+            workflow.name().as_str(),
+            crate::workflow::WorkflowMethod::all(workflow),
+        );
         self
     }
 

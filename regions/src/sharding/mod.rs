@@ -55,7 +55,7 @@ pub use index::{Index, IndexError, IndexQuery, IndexRow};
 pub(crate) use key_action::KeyAction;
 pub(crate) use keyed::KeyedFactory;
 pub(crate) use name::{HostedName, NodeStores};
-#[cfg(feature = "admin")]
+#[cfg(any(feature = "admin", feature = "gateway"))]
 pub(crate) use shard::KEY_BYTES_MAX;
 #[cfg(any(test, feature = "admin"))]
 pub(crate) use shard::Shard;

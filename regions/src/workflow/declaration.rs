@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{AnyValue, Schema, StoredTypes, read_any, workflow_types};
+use quorate::host::{AnyValue, Body, Schema, StoredTypes, read_any, workflow_types};
 use quorate::message::Storable;
 use quorate::{Name, System};
 
@@ -23,7 +23,7 @@ const KEEP_MIN: Duration = Duration::from_mins(1);
 /// [`ClusterBuilder::workflow`](crate::ClusterBuilder::workflow) registers the function. The
 /// [module](crate::workflows) has an example.
 pub struct Workflow<I, O = (), E = String> {
-    settings: WorkflowSettings,
+    pub(super) settings: WorkflowSettings,
     types: PhantomData<fn(I) -> (O, E)>,
 }
 
@@ -42,6 +42,30 @@ pub struct Signal<T = ()>(&'static str, PhantomData<fn(T) -> T>);
 pub trait AnySignal: Sync {
     #[doc(hidden)]
     fn declaration(&self) -> (&'static str, &'static Schema);
+
+    /// Returns the arguments of a request that sends this signal as JSON, and its own type.
+    #[doc(hidden)]
+    fn argument(&self) -> Option<(&'static Schema, SoleArgument)> {
+        None
+    }
+}
+
+/// The type of an input or of a signal, whose archive is also that of a request's arguments.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(any(feature = "admin", feature = "gateway")), expect(dead_code))]
+pub struct SoleArgument {
+    pub(super) schema: &'static Schema,
+    /// Returns whether the Rust type takes the value in an archive.
+    pub(super) accepts: fn(&System, &Body) -> bool,
+}
+
+impl SoleArgument {
+    pub(super) fn of<T: Storable>() -> Self {
+        Self {
+            schema: T::STORED_SCHEMA,
+            accepts: |system, archive| system.read_saved(|| T::decode_stored(archive).is_ok()),
+        }
+    }
 }
 
 /// Begins a run of a function, which returns the last event of its history.
@@ -92,6 +116,11 @@ impl<I: Storable, O: Storable, E: Storable> Workflow<I, O, E> {
         );
         self.settings.keep_for = time;
         self
+    }
+
+    #[cfg(feature = "gateway")]
+    pub(crate) fn takes<T>(self, signal: Signal<T>) -> bool {
+        self.settings.signal_names().contains(&signal.name())
     }
 
     pub(crate) const fn name(self) -> Name<WorkflowActor> {
@@ -167,6 +196,11 @@ impl<T> Signal<T> {
 impl<T: Storable> AnySignal for Signal<T> {
     fn declaration(&self) -> (&'static str, &'static Schema) {
         (self.0, T::STORED_SCHEMA)
+    }
+
+    fn argument(&self) -> Option<(&'static Schema, SoleArgument)> {
+        let arguments = const { &Schema::Arguments(&["value"], &[T::STORED_SCHEMA]) };
+        Some((arguments, SoleArgument::of::<T>()))
     }
 }
 

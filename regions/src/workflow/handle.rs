@@ -160,7 +160,7 @@ impl<I: Storable, O: Storable, E: Storable> WorkflowRef<I, O, E> {
 }
 
 /// Follows a workflow to its end. It is not generic, so that only this crate compiles it.
-fn last_event<'a>(
+pub(super) fn last_event<'a>(
     actors: &'a KeyedActors<WorkflowActor>,
     actor: &'a ActorRef<WorkflowActor>,
 ) -> BoxFuture<'a, Reply<HistoryEvent>> {

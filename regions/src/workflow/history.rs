@@ -161,6 +161,7 @@ pub struct WorkflowStatus {
     /// The names of up to eight steps that the workflow waits for.
     pub open_steps: Vec<String>,
     /// The reason why the workflow has stalled, if it has.
+    #[message(private)]
     pub problem: Option<String>,
 }
 
@@ -216,9 +217,13 @@ impl HistoryEvent {
 
 /// Encodes a value of the user. The error continues a sentence about the value.
 pub(super) fn encode<T: message::Storable>(value: &T) -> Result<AnyValue, String> {
-    match AnyValue::of(value) {
-        Ok(value) if value.size() <= VALUE_BYTES_MAX => Ok(value),
-        Ok(_) => Err("has more than 64 KiB".to_owned()),
-        Err(error) => Err(format!("cannot be encoded: {error}")),
+    bounded(AnyValue::of(value).map_err(|error| format!("cannot be encoded: {error}"))?)
+}
+
+/// Refuses a value that is too large. The error continues a sentence about the value.
+pub(super) fn bounded(value: AnyValue) -> Result<AnyValue, String> {
+    if value.size() > VALUE_BYTES_MAX {
+        return Err("has more than 64 KiB".to_owned());
     }
+    Ok(value)
 }

@@ -8,6 +8,7 @@
 //! - `driver`: runs the function as far as the history goes, and plans one write.
 //! - `actor`: takes each event, and saves it with that plan.
 //! - `handle`: starts, signals and follows a workflow from any node.
+//! - `json_calls`: the same requests with JSON, for the command and the gateway.
 //!
 //! The rules Y1 to Y12 are in `docs/internals/workflows.md`.
 
@@ -16,6 +17,8 @@ mod declaration;
 mod driver;
 mod handle;
 mod history;
+#[cfg(any(feature = "admin", feature = "gateway"))]
+mod json_calls;
 mod replay;
 mod shown;
 mod step;
@@ -28,6 +31,8 @@ pub use self::declaration::{AnySignal, Signal, Workflow};
 pub use self::handle::{WorkflowOutcome, WorkflowRef, Workflows};
 pub(crate) use self::history::Summary;
 pub use self::history::{Stage, WorkflowStatus};
+#[cfg(any(feature = "admin", feature = "gateway"))]
+pub(crate) use self::json_calls::{WorkflowCall, WorkflowMethod};
 pub use self::shown::HistoryEntry;
 pub use self::step::{Compensation, Step};
 pub use self::steps::Steps;

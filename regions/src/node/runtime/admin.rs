@@ -8,7 +8,7 @@ use crate::singleton::RegisteredResource;
 use super::{Joined, NodeRuntime};
 #[cfg(feature = "admin")]
 use {
-    crate::admin::{AdminNode, NodeParts},
+    crate::admin::{AdminNode, CallableNames, NodeParts},
     quorate::host::erased,
     std::sync::Arc,
 };
@@ -19,6 +19,8 @@ pub(in crate::node) struct Admin {
     node: AdminNode,
     #[cfg(feature = "admin")]
     replica: Option<Arc<crate::rpc::OwnReplica>>,
+    #[cfg(feature = "admin")]
+    pub(in crate::node) callable: CallableNames,
     pub(in crate::node) address: Option<std::net::SocketAddr>,
     /// Aborted when this is dropped.
     pub(in crate::node) tasks: tokio::task::JoinSet<()>,
@@ -41,9 +43,9 @@ impl Admin {
         let (address, tasks) = server.map_err(JoinError::Admin)?;
         Ok(Self {
             node,
-            replica: None,
             address: Some(address),
             tasks,
+            ..Self::default()
         })
     }
 
@@ -64,6 +66,7 @@ impl Admin {
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
+            callable: std::mem::take(&mut self.callable),
             #[cfg(feature = "workflows")]
             workflows: node.workflows.clone(),
             keeps_records: config.keeps_records(),

@@ -77,6 +77,12 @@ impl<A: Actor> KeyedActors<A> {
         places.get(self.place).map(Arc::as_ref)
     }
 
+    /// Returns the places of the name, or the reason why it is not registered.
+    #[cfg(feature = "gateway")]
+    pub(crate) fn all_places(&self) -> Result<&KeyedPlaces, String> {
+        self.places.as_deref().map_err(ToString::to_string)
+    }
+
     /// Lets a cast start its actor.
     pub(crate) fn started_by_casts(self) -> Self {
         if let Ok(places) = &self.places {

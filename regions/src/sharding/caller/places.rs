@@ -234,6 +234,17 @@ impl<T: Clone> Places<T> {
         self.placed.iter().map(|(place, _)| place.as_str())
     }
 
+    /// Returns whether an address without a place is missing, or differs from node to node.
+    #[cfg(feature = "gateway")]
+    pub(crate) fn needs_place(&self) -> bool {
+        self.unplaced.is_none() || self.scope == SingletonScope::Regional
+    }
+
+    #[cfg(feature = "gateway")]
+    pub(crate) fn has_confined(&self) -> bool {
+        self.has_confined
+    }
+
     /// Returns the place that has this node's region earliest in its list.
     pub(crate) fn own(&self) -> Option<&str> {
         self.own.as_ref().map(PlaceName::as_str)

@@ -76,6 +76,16 @@ async fn compare_lines() {
             r#"key="a\n\u{1b}[2J" result="failed""#,
         ),
         (
+            "client",
+            r#"call purses ann add {"cents":0}"#,
+            r#"action="call" name="purses" key="ann" detail="add" result="done""#,
+        ),
+        (
+            "backup",
+            "call vault total",
+            r#"action="call" name="vault" detail="total" result="refused""#,
+        ),
+        (
             "operator",
             "remove-region east",
             r#"action="remove-region" name="east" result="failed""#,

@@ -12,10 +12,11 @@ use super::{DENIED, PURSES, ROLES, Site, is_denied};
 
 const VIEW: &str = "viewer backup operator";
 const READ: &str = "backup operator";
+const CALL: &str = "client operator";
 const CHANGE: &str = "operator";
 
 /// The commands that ask a cluster, and the roles that may. `ROLE` stands for the one that asks.
-const DECISIONS: [(&str, &str); 33] = [
+const DECISIONS: [(&str, &str); 35] = [
     ("discover @regions.toml", "client viewer backup operator"),
     ("status", VIEW),
     ("nodes", VIEW),
@@ -26,6 +27,8 @@ const DECISIONS: [(&str, &str); 33] = [
     ("state purses ann", READ),
     ("state vault", READ),
     ("state purses ann --table orders", READ),
+    ("methods purses", CALL),
+    ("call vault total", CALL),
     ("messages purses ann", READ),
     ("workflows naps", READ),
     ("workflows naps first", READ),

@@ -1,0 +1,260 @@
+//! Lists the methods of a name, and calls one with JSON, for `quorate methods` and `quorate call`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate::host::{EncodedCall, JsonStyle, OwnMethod, Schema, call_by_name, methods_of};
+use quorate::{CallError, message};
+use serde::{Deserialize, Serialize};
+
+use super::names;
+use super::node::{AdminNode, AdminReply, BAD_REQUEST, NO_ANSWER, NOT_FOUND, json};
+use crate::access::with_place;
+use crate::config::nearest;
+use crate::json_reply::{
+    CallEnd, REFUSED_ARGUMENTS, ReplyForm, comment_and_arguments, is_ref, is_stream,
+};
+use crate::sharding::{PlacedName, RefNames};
+#[cfg(feature = "workflows")]
+use crate::workflow::{WorkflowCall, WorkflowMethod};
+
+/// The names that a node has registered, each once for each of its places.
+#[derive(Default)]
+pub(crate) struct CallableNames {
+    /// By the form that an operator types, such as `carts@eu`.
+    names: BTreeMap<String, CallableName>,
+    /// The requests of each kind of workflows. The other methods of their actor are only for nodes.
+    #[cfg(feature = "workflows")]
+    pub(crate) workflows: BTreeMap<&'static str, Vec<WorkflowMethod>>,
+}
+
+struct CallableName {
+    /// The name with its scope, such as `global/carts@eu`.
+    full_name: String,
+    /// The name that the rights of a client must cover.
+    label: &'static str,
+    refs: RefNames,
+    has_keys: bool,
+}
+
+/// An operator's call.
+#[message]
+#[derive(Clone)]
+pub(crate) struct CallRequest {
+    pub(crate) key: Option<String>,
+    pub(crate) method: String,
+    pub(crate) arguments: Vec<u8>,
+    pub(crate) idempotency_key: Option<String>,
+    pub(crate) timeout: Duration,
+}
+
+/// A method, with its types as the texts of schemas.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JsonMethod {
+    pub(crate) name: String,
+    pub(crate) arguments: String,
+    pub(crate) reply: String,
+    pub(crate) comment: String,
+    /// The reason why the command cannot call the method.
+    pub(crate) obstacle: Option<String>,
+}
+
+/// The end of a call that the node has begun. An error in its place says that no method has run.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum JsonCallEnd {
+    Reply(String),
+    /// The method has run, and this is the text or the JSON of its `Err`.
+    Err(String),
+    /// The method has run, and its reply has no JSON for this reason.
+    Unprinted(String),
+    /// The method may have run, and the call has failed for this reason.
+    InDoubt(String),
+}
+
+enum Callable {
+    Actor(OwnMethod),
+    #[cfg(feature = "workflows")]
+    Workflow(WorkflowMethod),
+}
+
+impl CallableNames {
+    pub(crate) fn add(&mut self, name: &PlacedName, has_keys: bool) {
+        let name = CallableName {
+            full_name: format!("{}/{}", name.scope, name.label),
+            label: name.label,
+            refs: name.refs.clone(),
+            has_keys,
+        };
+        self.names.insert(with_place(&name.full_name), name);
+    }
+}
+
+impl AdminNode {
+    /// Returns the name that the rights of a client must cover, for one that it has typed.
+    pub(super) fn label_to_call(&self, typed: &str) -> String {
+        let name = self.callable(typed);
+        name.map_or(typed, |it| it.label).to_owned()
+    }
+
+    pub(super) fn methods(&self, name: &str) -> AdminReply {
+        let methods = self.methods_of(self.callable(name)?)?;
+        json(&methods.iter().map(Callable::listed).collect::<Vec<_>>())
+    }
+
+    /// Makes a call, and returns its [`JsonCallEnd`].
+    pub(super) async fn call(&self, name: &str, call: CallRequest, style: JsonStyle) -> AdminReply {
+        let found = self.callable(name)?;
+        let refused = |why| (BAD_REQUEST, why);
+        let key = match (&call.key, found.has_keys) {
+            (None, true) => Err(format!("{name} has keys; write one before the method")),
+            (Some(_), false) => Err(format!(
+                "{name} is a singleton, and takes no key; write the arguments as one object of JSON"
+            )),
+            (key, _) => Ok(key.as_deref().unwrap_or_default()),
+        };
+        let key = key.map_err(refused)?;
+        let method = choose(self.methods_of(found)?, name, &call.method)?;
+        if let Some(why) = method.obstacle() {
+            return Err(refused(format!("{} {why}", call.method)));
+        }
+        let (_, arguments, reply) = method.signature();
+        let arguments = arguments.own().layout.read_json(&call.arguments, &[]);
+        let arguments = arguments.map_err(|error| refused(error.to_string()))?;
+        let (node, timeout) = (self.parts()?, call.timeout);
+        let idempotency_key = call.idempotency_key.as_deref();
+        let end = match method {
+            Callable::Actor(method) => {
+                let call = EncodedCall {
+                    method,
+                    arguments,
+                    timeout,
+                };
+                let called =
+                    call_by_name(&node.app, &found.refs.of(key), &call, idempotency_key).await;
+                called.map_or_else(CallEnd::Failed, |it| {
+                    ReplyForm::new(reply).print(&it, style)
+                })
+            }
+            #[cfg(feature = "workflows")]
+            Callable::Workflow(method) => {
+                let actors = super::workflows::answers::find(&node.workflows, &found.full_name);
+                let call = WorkflowCall {
+                    system: &node.app,
+                    actors: &actors.ok_or_else(|| refused(format!("{name} is not known here")))?,
+                    id: key,
+                    arguments,
+                    idempotency_key,
+                    timeout,
+                    style,
+                };
+                method.call(call).await
+            }
+        };
+        json(&JsonCallEnd::of(end, style)?)
+    }
+
+    fn callable(&self, typed: &str) -> Result<&CallableName, (u16, String)> {
+        let all = &self.parts()?.callable.names;
+        let name = names::find(&all.keys().cloned().collect(), &with_place(typed))?;
+        all.get(&name).ok_or((NOT_FOUND, name))
+    }
+
+    fn methods_of(&self, name: &CallableName) -> Result<Vec<Callable>, (u16, String)> {
+        let node = self.parts()?;
+        #[cfg(feature = "workflows")]
+        if let Some(kind) = name.label.split('@').next()
+            && let Some(methods) = node.callable.workflows.get(kind)
+        {
+            return Ok(methods.iter().cloned().map(Callable::Workflow).collect());
+        }
+        let methods = methods_of(&node.app, &name.refs.of(""));
+        Ok(methods.into_iter().map(Callable::Actor).collect())
+    }
+}
+
+/// Finds a method. Its absence lets the command ask the other nodes, whose program may be newer.
+fn choose(mut methods: Vec<Callable>, name: &str, typed: &str) -> Result<Callable, (u16, String)> {
+    if let Some(index) = methods.iter().position(|it| it.name() == typed) {
+        return Ok(methods.swap_remove(index));
+    }
+    let advice = match nearest(typed, methods.iter().map(Callable::name)) {
+        Some(meant) => format!("did you mean {meant:?}?"),
+        None => format!("`quorate methods {name}` lists them"),
+    };
+    Err((
+        NOT_FOUND,
+        format!("{name} has no method {typed:?}; {advice}"),
+    ))
+}
+
+impl Callable {
+    fn name(&self) -> &str {
+        match self {
+            Self::Actor(method) => method.name,
+            #[cfg(feature = "workflows")]
+            Self::Workflow(method) => &method.name,
+        }
+    }
+
+    /// Returns the comment, the arguments and the reply.
+    fn signature(&self) -> (&'static str, &'static Schema, &'static Schema) {
+        match self {
+            Self::Actor(method) => {
+                let (comment, arguments) = comment_and_arguments(method.arguments.schema);
+                (comment, arguments, method.reply.schema)
+            }
+            #[cfg(feature = "workflows")]
+            Self::Workflow(method) => (method.comment, method.arguments, method.reply),
+        }
+    }
+
+    /// Returns the reason why the command cannot call this. It continues a sentence.
+    fn obstacle(&self) -> Option<&'static str> {
+        let (_, arguments, reply) = self.signature();
+        let both = [arguments, reply];
+        if both.iter().any(|it| it.own().layout.has_opaque_part()) {
+            Some("has a type without a schema, so only a Rust program can call it")
+        } else if both.iter().any(|it| it.contains(&is_stream)) {
+            Some("has a stream, so only a program can call it")
+        } else {
+            let why = "takes a ref to an actor, so only a Rust program can call it";
+            arguments.contains(&is_ref).then_some(why)
+        }
+    }
+
+    fn listed(&self) -> JsonMethod {
+        let (comment, arguments, reply) = self.signature();
+        let arguments = &arguments.own().text;
+        JsonMethod {
+            name: self.name().to_owned(),
+            arguments: arguments.trim_start_matches("arguments").to_owned(),
+            reply: reply.own().text.clone(),
+            comment: comment.to_owned(),
+            obstacle: self.obstacle().map(str::to_owned),
+        }
+    }
+}
+
+impl JsonCallEnd {
+    fn of(end: CallEnd, style: JsonStyle) -> Result<Self, (u16, String)> {
+        let hidden = || Self::Err("its text is only for operators".to_owned());
+        Ok(match end {
+            CallEnd::Storage(_) if style.hides_private => hidden(),
+            CallEnd::Handler(error) if style.hides_private && error.is_private() => hidden(),
+            CallEnd::Value(json) => Self::Reply(json),
+            CallEnd::Error(json) | CallEnd::Storage(json) => Self::Err(json),
+            CallEnd::Handler(error) => Self::Err(format!("{error} (status {})", error.status())),
+            CallEnd::Unprinted(why) => Self::Unprinted(why),
+            CallEnd::Failed(it) if it.error == CallError::AlreadyHandled => {
+                Self::Unprinted(it.error.to_string())
+            }
+            CallEnd::Failed(it) if it.may_have_been_handled => Self::InDoubt(it.error.to_string()),
+            CallEnd::Failed(it) if it.error != CallError::Malformed => {
+                return Err((NO_ANSWER, it.error.to_string()));
+            }
+            CallEnd::Failed(_) | CallEnd::RefusedArguments => {
+                return Err((BAD_REQUEST, REFUSED_ARGUMENTS.to_owned()));
+            }
+        })
+    }
+}
