@@ -197,6 +197,8 @@ pub mod fencing;
 pub mod format;
 #[doc(hidden)]
 pub mod formation;
+#[cfg(feature = "gateway")]
+pub mod gateway;
 mod groups;
 mod hosting;
 #[doc(hidden)]

@@ -19,6 +19,7 @@ pub mod cluster;
 pub mod databases;
 pub mod disks;
 pub mod formation;
+pub mod gateway;
 pub mod joining;
 pub mod keyed;
 pub mod lease_sim;

@@ -48,7 +48,7 @@ async fn quorate_at(
     cli::run(arguments, output, is_terminal).await
 }
 
-async fn ask(node: &TestNode, command: &str) -> (Exit, String) {
+pub(crate) async fn ask(node: &TestNode, command: &str) -> (Exit, String) {
     quorate(node.config_file(), &command.split(' ').collect::<Vec<_>>()).await
 }
 

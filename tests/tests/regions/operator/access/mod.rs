@@ -1,7 +1,8 @@
 //! Roles, with real certificates. The rules are in `docs/internals/access.md`.
 //!
 //! - `commands`, `http`, `internal`: each role against each command, route and internal actor.
-//! - `clients`: the names of a client, and the refs that it receives or makes up.
+//! - `clients`: the names of a client, and the refs that it receives or makes up; `calls` has
+//!   its use of `quorate call`.
 //! - `ends`: revoked and expired credentials, and the user's own authority.
 //! - `revocations`: the revocations in the files of other nodes.
 //! - `expiry`: the warnings before a credential ends.
@@ -10,6 +11,7 @@
 //! - `descriptors`: a process that can open no further file.
 
 mod audit;
+mod calls;
 mod clients;
 mod commands;
 mod descriptors;

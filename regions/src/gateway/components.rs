@@ -1,0 +1,256 @@
+//! [`Components`]: the JSON Schemas of types as a client sees them, with their names and comments.
+//! The cases mirror those of the framework's `schema/json.rs`.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate::host::{JsonStyle, Layout, Schema, SchemaField, SchemaVariant};
+use quorate::{Message as _, Position};
+use serde_json::{Map, Value, json};
+
+use crate::json_reply::{is_ref, is_stream};
+
+/// The name of the component for problem details.
+pub(super) const PROBLEM: &str = "Problem";
+
+/// A JSON Schema, or the reason why a reply cannot be given to a client.
+type Described = Result<Value, &'static str>;
+
+pub(super) struct Components {
+    /// The shapes of all types with one name.
+    shapes: BTreeMap<&'static str, BTreeSet<u64>>,
+    schemas: Map<String, Value>,
+    style: JsonStyle,
+}
+
+impl Components {
+    /// Takes all types that the document will have, to find those whose names collide.
+    pub(super) fn new(types: impl Iterator<Item = &'static Schema>, style: JsonStyle) -> Self {
+        let shapes = RefCell::new(BTreeMap::from([(PROBLEM, BTreeSet::from([0]))]));
+        for schema in types {
+            schema.contains(&|part| {
+                if let Schema::Named(name, ..) = part {
+                    let mut shapes = shapes.borrow_mut();
+                    shapes
+                        .entry(*name)
+                        .or_default()
+                        .insert(Layout::of(part).shape);
+                }
+                false
+            });
+        }
+        Self {
+            shapes: shapes.into_inner(),
+            schemas: Map::new(),
+            style,
+        }
+    }
+
+    pub(super) fn into_schemas(self) -> Map<String, Value> {
+        self.schemas
+    }
+
+    pub(super) fn of(&mut self, schema: &Schema) -> Described {
+        Ok(match *schema {
+            _ if is_ref(schema) => {
+                return Err(
+                    "its reply has a ref to an actor; mark that field `#[message(private)]`, or return another type",
+                );
+            }
+            _ if is_stream(schema) => {
+                return Err("its reply has a stream; list the method by `stream` or `events`");
+            }
+            // A client needs the text that is the id of an event, and cannot use these fields.
+            Schema::Named("Position", ..) if Layout::of(schema).shape == Position::SHAPE => {
+                return Err("it takes or returns a `Position`; use the text of that instead");
+            }
+            Schema::Named(name, comment, named) => return self.named(name, comment, named),
+            Schema::Word(word) => self.word(word),
+            Schema::Of("vec", [Schema::Word("u8")]) => {
+                json!({ "type": "string", "contentEncoding": "base64" })
+            }
+            Schema::Of("vec", [element]) => json!({ "type": "array", "items": self.of(element)? }),
+            Schema::Of("set", [element]) => {
+                json!({ "type": "array", "items": self.of(element)?, "uniqueItems": true })
+            }
+            Schema::Of("map", [Schema::Word("string"), value]) => {
+                json!({ "type": "object", "additionalProperties": self.of(value)? })
+            }
+            Schema::Of("map", entry) => {
+                json!({ "type": "array", "items": self.of(&Schema::Of("tuple", entry))? })
+            }
+            Schema::Of("option", [content]) => json!({ "anyOf": [self.of(content)?, only_null()] }),
+            Schema::Of("result", [value, error]) => {
+                json!({ "oneOf": [tagged("Ok", &self.of(value)?), tagged("Err", &self.of(error)?)] })
+            }
+            Schema::Of("nonzero", [number]) => {
+                let mut number = self.of(number)?;
+                number["not"] = json!({ "enum": [0, "0"] });
+                number
+            }
+            Schema::Of("box" | "archive", [content]) => self.of(content)?,
+            Schema::Of(_, parts) => tuple(parts.iter().map(|it| self.of(it)))?,
+            Schema::Array(length, element) => {
+                json!({ "type": "array", "items": self.of(element)?, "minItems": length, "maxItems": length })
+            }
+            Schema::Struct(fields) => self.fields(fields)?,
+            Schema::Enum(variants) => self.variants(None, variants)?,
+            Schema::Actor(_) | Schema::Arguments(..) | Schema::Opaque(_) => {
+                return Err("one of its types has no JSON");
+            }
+        })
+    }
+
+    /// Describes an object, from the name, the comment and the type of each field.
+    pub(super) fn object<'a>(
+        &mut self,
+        fields: impl Iterator<Item = (&'a str, &'a str, &'a Schema)>,
+    ) -> Described {
+        let (mut properties, mut required) = (Map::new(), Vec::new());
+        for (name, comment, schema) in fields {
+            properties.insert(name.to_owned(), described(self.of(schema)?, comment));
+            required.extend((!is_optional(schema)).then_some(name));
+        }
+        Ok(
+            json!({ "type": "object", "properties": properties, "required": required, "additionalProperties": false }),
+        )
+    }
+
+    fn named(&mut self, name: &'static str, comment: &str, schema: &Schema) -> Described {
+        let name = match self.shapes.get(name) {
+            Some(shapes) if shapes.len() > 1 => format!("{name}_{:016x}", Layout::of(schema).shape),
+            _ => name.to_owned(),
+        };
+        let definition = match schema {
+            Schema::Enum(variants) => self.variants(Some(&name), variants)?,
+            _ => self.of(schema)?,
+        };
+        Ok(self.component(&name, described(definition, comment)))
+    }
+
+    /// Adds a component, and returns the reference to it. If two types with one name and shape
+    /// differ, as in their private fields, this returns the definition of the second.
+    fn component(&mut self, name: &str, definition: Value) -> Value {
+        let known = self
+            .schemas
+            .entry(name)
+            .or_insert_with(|| definition.clone());
+        if *known == definition {
+            reference(name)
+        } else {
+            definition
+        }
+    }
+
+    fn fields(&mut self, fields: &[SchemaField]) -> Described {
+        let mut shown = |it: &SchemaField| {
+            if it.is_private {
+                Ok(only_null())
+            } else {
+                self.of(it.schema)
+            }
+        };
+        match fields {
+            [only] if only.name == "0" => shown(only),
+            [first, ..] if first.name == "0" => tuple(fields.iter().map(shown)),
+            _ => {
+                let shown = fields.iter().filter(|it| !it.is_private);
+                self.object(shown.map(|it| (it.name, it.comment, it.schema)))
+            }
+        }
+    }
+
+    /// Each variant of an enum with a name becomes a component, which generators can name too.
+    fn variants(&mut self, owner: Option<&str>, variants: &[SchemaVariant]) -> Described {
+        let names = |names: Vec<&str>| json!({ "type": "string", "enum": names });
+        if variants.iter().all(|it| it.fields.is_empty()) {
+            let mut all = names(variants.iter().map(|it| it.name).collect());
+            if variants.iter().any(|it| !it.comment.is_empty()) {
+                all["x-enum-descriptions"] = variants.iter().map(|it| it.comment).collect();
+            }
+            return Ok(all);
+        }
+        let forms = variants.iter().map(|it| {
+            let form = match it.fields {
+                [] => names(vec![it.name]),
+                fields => tagged(it.name, &self.fields(fields)?),
+            };
+            let form = described(form, it.comment);
+            Ok(match owner {
+                Some(owner) => self.component(&format!("{owner}_{}", it.name), form),
+                None => form,
+            })
+        });
+        Ok(json!({ "oneOf": forms.collect::<Result<Vec<_>, &str>>()? }))
+    }
+
+    fn word(&self, word: &str) -> Value {
+        let text = |key: &str, value: &str| json!({ "type": "string", key: value });
+        let example = |text: &str| json!({ "type": "string", "examples": [text] });
+        match word {
+            "()" => only_null(),
+            "bool" => json!({ "type": "boolean" }),
+            "char" => json!({ "type": "string", "minLength": 1, "maxLength": 1 }),
+            "f32" | "f64" => {
+                json!({ "anyOf": [{ "type": "number" }, { "type": "string", "enum": ["NaN", "inf", "-inf"] }] })
+            }
+            "u64" | "u128" if self.style.quotes_wide_integers => text("pattern", "^[0-9]+$"),
+            "i64" | "i128" if self.style.quotes_wide_integers => text("pattern", "^-?[0-9]+$"),
+            "u8" => integer(0, u8::MAX),
+            "u16" => integer(0, u16::MAX),
+            "u32" => integer(0, u32::MAX),
+            "i8" => integer(i8::MIN, i8::MAX),
+            "i16" => integer(i16::MIN, i16::MAX),
+            "i32" => integer(i32::MIN, i32::MAX),
+            // Many tools would round the bounds of the wider types.
+            "u64" | "u128" => json!({ "type": "integer", "minimum": 0 }),
+            "i64" | "i128" => json!({ "type": "integer" }),
+            "json" | "serde" => json!({}),
+            "date" | "uuid" | "ipv4" | "ipv6" => text("format", word),
+            "timestamp" | "offset_timestamp" => text("format", "date-time"),
+            "decimal" => text("pattern", r"^-?[0-9]+(\.[0-9]+)?$"),
+            "duration" => text("pattern", r"^[0-9]+(\.[0-9]+)?s$"),
+            "signed_duration" => text("pattern", r"^-?[0-9]+(\.[0-9]+)?s$"),
+            "local_timestamp" => example("2026-12-24T19:00:00"),
+            "time_of_day" => example("19:00:00"),
+            "ip" => example("10.0.0.1"),
+            "socket" => example("10.0.0.1:80"),
+            _ => json!({ "type": "string" }),
+        }
+    }
+}
+
+/// Returns whether a request may leave out a field of this type.
+pub(super) fn is_optional(schema: &Schema) -> bool {
+    matches!(schema, Schema::Of("option", _) | Schema::Word("()"))
+}
+
+pub(super) fn described(mut value: Value, comment: &str) -> Value {
+    if !comment.is_empty() {
+        value["description"] = comment.into();
+    }
+    value
+}
+
+pub(super) fn reference(name: &str) -> Value {
+    json!({ "$ref": format!("#/components/schemas/{name}") })
+}
+
+fn only_null() -> Value {
+    json!({ "type": "null" })
+}
+
+fn integer<T: Into<Value>>(min: T, max: T) -> Value {
+    json!({ "type": "integer", "minimum": min.into(), "maximum": max.into() })
+}
+
+fn tagged(name: &str, content: &Value) -> Value {
+    json!({ "type": "object", "properties": { name: content }, "required": [name], "additionalProperties": false })
+}
+
+fn tuple(parts: impl Iterator<Item = Described>) -> Described {
+    let parts = parts.collect::<Result<Vec<_>, _>>()?;
+    Ok(
+        json!({ "type": "array", "prefixItems": parts, "minItems": parts.len(), "maxItems": parts.len() }),
+    )
+}

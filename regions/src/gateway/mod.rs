@@ -1,0 +1,88 @@
+//! Routes of HTTP that call actors with JSON, for browsers and other languages (feature `gateway`).
+//!
+//! A [`Gateway`] is an axum router with only the methods that you list, and their OpenAPI document.
+//! The types need no derive of serde. Your own extractor authenticates each request, and a
+//! [`Target`] says which actor its user reaches, so no client can name another one.
+//!
+//! ```
+//! use axum::extract::FromRequestParts;
+//! use axum::http::{StatusCode, request::Parts};
+//! use quorate_regions::gateway::{Gateway, Routes, Target};
+//! use quorate_regions::prelude::*;
+//!
+//! static CARTS: Name<Cart> = Name::new("carts");
+//!
+//! #[actor]
+//! pub struct Cart(#[autosaved] Vec<String>);
+//!
+//! #[actor]
+//! impl Cart {
+//!     /// Adds an item.
+//!     pub fn add(&mut self, item: String) {
+//!         self.0.push(item);
+//!     }
+//!
+//!     pub fn items(&self) -> Vec<String> {
+//!         self.0.clone()
+//!     }
+//! }
+//!
+//! struct Customer(String);
+//!
+//! impl<S: Sync> FromRequestParts<S> for Customer {
+//!     type Rejection = StatusCode;
+//!
+//!     async fn from_request_parts(request: &mut Parts, _: &S) -> Result<Self, StatusCode> {
+//!         let token = request.headers.get("authorization").ok_or(StatusCode::UNAUTHORIZED)?;
+//!         verify(token.as_bytes()).map(Self).ok_or(StatusCode::UNAUTHORIZED)
+//!     }
+//! }
+//! # fn verify(_: &[u8]) -> Option<String> { None }
+//!
+//! fn gateway() -> Gateway {
+//!     let cart = Routes::keyed(CARTS, "/cart", |it: &Customer| Target::new(&it.0, [&it.0]))
+//!         .get(|cart| cart.items) // GET /cart/items
+//!         .post_once(|cart| cart.add); // POST /cart/add {"item": "tea"}
+//!     Gateway::new().routes(cart)
+//! }
+//!
+//! # fn main() -> Result<(), MainError> {
+//! let document = gateway().openapi("shop", "1")?;
+//! assert_eq!(document["paths"]["/cart/add"]["post"]["description"], "Adds an item.");
+//! # Ok(())
+//! # }
+//! # fn serve(cluster: &Cluster) -> Result<axum::Router, MainError> {
+//! let router: axum::Router = gateway().router(cluster)?;
+//! # Ok(router)
+//! # }
+//! ```
+//!
+//! The manual shows [clients in curl, TypeScript and Python][manual], and has
+//! [the rules of requests and errors][rules].
+//!
+//! [manual]: https://docs.rs/crate/quorate/latest/source/docs/how-to/gateway.md
+//! [rules]: https://docs.rs/crate/quorate/latest/source/docs/reference/gateway.md
+
+// - `builder`: `Gateway`; `routes` and `workflows` list methods, and `functions` adds functions.
+// - `operation`: one route as the program has listed it, and its mistakes.
+// - `target`: the user and the actor of a request.
+// - `route`: the way of a request to its handler; `problem` has the answers that are errors.
+// - `events`: streams and subscriptions as server-sent events.
+// - `openapi`: the document; `components` has the JSON Schemas of its types.
+mod builder;
+mod components;
+mod events;
+mod functions;
+mod openapi;
+mod operation;
+mod problem;
+mod route;
+mod routes;
+mod target;
+#[cfg(feature = "workflows")]
+mod workflows;
+
+pub use self::builder::{Gateway, GatewayError};
+pub use self::events::StreamReply;
+pub use self::routes::Routes;
+pub use self::target::Target;

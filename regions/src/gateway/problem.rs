@@ -1,0 +1,274 @@
+//! [`HttpProblem`]: an error as problem details by RFC 9457, which say whether the call was handled.
+//!
+//! The text of a failure may have paths, addresses or a panic, so it goes only to the log.
+
+use axum::body::{Body, to_bytes};
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::Response;
+use quorate::host::{FailedCall, JsonError};
+use quorate::{CallError, ExitReason, HandlerError, SaveError, SubscriptionError};
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use crate::json_reply::{CallEnd, REFUSED_ARGUMENTS};
+use crate::os::random;
+
+pub(super) const MEDIA_TYPE: &str = "application/problem+json";
+/// The longest text of an extractor's rejection that becomes the `detail` of a problem.
+const REJECTION_BYTES_MAX: usize = 4 << 10;
+
+/// Whether the method has run. With an idempotency key, `Yes` says that this answer is final.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Handled {
+    No,
+    Maybe,
+    Yes,
+}
+
+/// Boxed, so that the results of all steps of a request are small.
+pub(super) struct HttpProblem(Box<Details>);
+
+#[derive(Serialize)]
+struct Details {
+    title: &'static str,
+    status: u16,
+    code: &'static str,
+    handled: Handled,
+    detail: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    instance: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pointer: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<Box<RawValue>>,
+    /// Whether `detail` is only for the log.
+    #[serde(skip)]
+    is_private: bool,
+    /// Whether a method may have run, and put its data into `detail`.
+    #[serde(skip)]
+    may_have_data: bool,
+}
+
+/// The facts about a route that the log has beside a failure.
+pub(super) struct LoggedRoute {
+    pub(super) path: String,
+    /// Whether the text of a failure may have data that must not come into this node's log (J4).
+    pub(super) is_confined: bool,
+}
+
+impl HttpProblem {
+    pub(super) fn new(
+        status: u16,
+        code: &'static str,
+        handled: Handled,
+        detail: impl Into<String>,
+    ) -> Self {
+        Self(Box::new(Details {
+            title: status_code(status).canonical_reason().unwrap_or("Error"),
+            status,
+            code,
+            handled,
+            detail: detail.into(),
+            instance: None,
+            pointer: None,
+            error: None,
+            is_private: false,
+            may_have_data: handled != Handled::No,
+        }))
+    }
+
+    fn private(status: u16, code: &'static str, handled: Handled, why: impl Into<String>) -> Self {
+        let mut problem = Self::new(status, code, handled, why);
+        problem.0.is_private = true;
+        problem
+    }
+
+    pub(super) fn internal(handled: Handled, why: impl Into<String>) -> Self {
+        Self::private(500, "internal", handled, why)
+    }
+
+    /// Describes a mistake of the program that shows only in a request.
+    pub(super) fn mistake(why: impl Into<String>) -> Self {
+        Self::internal(Handled::No, why)
+    }
+
+    pub(super) fn invalid_input(why: impl Into<String>) -> Self {
+        Self::new(400, "invalid_input", Handled::No, why)
+    }
+
+    pub(super) fn in_doubt(why: impl Into<String>) -> Self {
+        Self::private(504, "in_doubt", Handled::Maybe, why)
+    }
+
+    /// Describes an error that a method or a function has returned. Clients repeat a call after
+    /// 429, 503 and 504, so no other failure keeps its status.
+    pub(super) fn returned(error: &HandlerError, handled: Handled) -> Self {
+        let text = error.to_string();
+        match error.status() {
+            status @ 400..500 if !error.is_private() => Self::new(status, "refused", handled, text),
+            status @ 400..500 => Self::private(status, "refused", handled, text),
+            // A line in the log for each refusal would add to the overload.
+            503 if text == CallError::Busy.to_string() => {
+                Self::new(503, "unavailable", handled, text)
+            }
+            503 => Self::private(503, "unavailable", handled, text),
+            _ => Self::internal(handled, text),
+        }
+    }
+
+    pub(super) fn with_handled(mut self, handled: Handled) -> Self {
+        self.0.handled = handled;
+        self
+    }
+
+    /// Returns the JSON for a client. A private text is logged, and its id takes its place.
+    pub(super) fn into_json(self, route: &LoggedRoute) -> String {
+        let mut details = self.0;
+        if details.is_private {
+            let id = format!("{:016x}", random::u64());
+            let detail =
+                format!("the request has failed; the server's log has the reason under {id}");
+            let error = std::mem::replace(&mut details.detail, detail);
+            let is_shown = !(route.is_confined && details.may_have_data);
+            tracing::warn!(
+                target: "quorate::gateway",
+                id,
+                route = route.path,
+                status = details.status,
+                error = if is_shown { &error } else { "(confined)" },
+                "a request of HTTP has failed"
+            );
+            details.instance = Some(format!("urn:quorate:problem:{id}"));
+        }
+        serde_json::to_string(&details).expect("texts and numbers have JSON")
+    }
+
+    pub(super) fn into_response(self, route: &LoggedRoute) -> Response {
+        let (status, handled) = (self.0.status, self.0.handled);
+        let mut response = with_media_type(self.into_json(route), MEDIA_TYPE);
+        *response.status_mut() = status_code(status);
+        if status == 503 && handled == Handled::No {
+            response.headers_mut().insert(header::RETRY_AFTER, 1.into());
+        }
+        response
+    }
+
+    /// Makes problem details of an extractor's rejection, and keeps its headers. A redirection
+    /// stays as it is, and so does an answer that is no plain text.
+    pub(super) async fn of_rejection(rejection: Response, route: &LoggedRoute) -> Response {
+        let (status, media_type) = (
+            rejection.status().as_u16(),
+            rejection.headers().get(header::CONTENT_TYPE),
+        );
+        if status < 400 || media_type.is_some_and(|it| !it.as_bytes().starts_with(b"text/plain")) {
+            return rejection;
+        }
+        let (mut head, text) = rejection.into_parts();
+        let text = to_bytes(text, REJECTION_BYTES_MAX)
+            .await
+            .unwrap_or_default();
+        let mut problem = Self::new(
+            status,
+            "rejected",
+            Handled::No,
+            String::from_utf8_lossy(&text),
+        );
+        problem.0.is_private = status >= 500;
+        let (own, body) = problem.into_response(route).into_parts();
+        head.headers.remove(header::CONTENT_LENGTH);
+        head.headers.extend(own.headers);
+        Response::from_parts(head, body)
+    }
+}
+
+impl CallEnd {
+    /// Returns the JSON of the reply, or the problem that takes its place.
+    pub(super) fn into_answer(self) -> Result<String, HttpProblem> {
+        Err(match self {
+            Self::Value(json) => return Ok(json),
+            Self::Error(json) => {
+                let why = "the method has returned an error, which is in `error`";
+                let mut problem = HttpProblem::new(409, "error", Handled::Yes, why);
+                problem.0.error = RawValue::from_string(json).ok();
+                problem
+            }
+            Self::Handler(error) => HttpProblem::returned(&error, Handled::Yes),
+            Self::Storage(why) => HttpProblem::in_doubt(why),
+            Self::Unprinted(why) => HttpProblem::internal(Handled::Yes, why),
+            Self::RefusedArguments => HttpProblem::invalid_input(REFUSED_ARGUMENTS),
+            Self::Failed(FailedCall { error, .. }) => error.into(),
+        })
+    }
+}
+
+impl From<CallError> for HttpProblem {
+    fn from(error: CallError) -> Self {
+        use Handled::{Maybe, No, Yes};
+        let text = error.to_string();
+        match error {
+            CallError::KeyReused => Self::new(422, "key_reused", No, text),
+            CallError::TooManyKeys => {
+                let why = "the actor has too many idempotency keys; try again later";
+                Self::new(429, "too_many_keys", No, why)
+            }
+            CallError::AlreadyHandled => {
+                let why = "the request was handled before, and its reply was not kept";
+                Self::new(409, "already_handled", Yes, why)
+            }
+            CallError::TooLong { .. } => Self::new(413, "too_large", No, text),
+            CallError::NotSaved(SaveError::TooLarge(_)) => Self::new(413, "too_large", Maybe, text),
+            CallError::Busy | CallError::Full => Self::new(503, "unavailable", No, text),
+            _ if !error.may_have_been_handled() => Self::private(503, "unavailable", No, text),
+            CallError::Exited(ExitReason::Panic { .. } | ExitReason::Error(_)) => {
+                Self::internal(Maybe, text)
+            }
+            CallError::Timeout
+            | CallError::Deadlock { .. }
+            | CallError::Exited(_)
+            | CallError::Overloaded
+            | CallError::NodeDown
+            | CallError::LeaseExpired
+            | CallError::NotSaved(_) => Self::in_doubt(text),
+            _ => Self::internal(Maybe, text),
+        }
+    }
+}
+
+impl From<SubscriptionError> for HttpProblem {
+    fn from(error: SubscriptionError) -> Self {
+        match error {
+            SubscriptionError::Pruned { .. } => {
+                Self::new(410, "pruned", Handled::Yes, error.to_string())
+            }
+            SubscriptionError::Replaced => {
+                Self::new(410, "replaced", Handled::Yes, error.to_string())
+            }
+            SubscriptionError::Failed(error) => error.into(),
+            error => Self::returned(&error.into(), Handled::Yes),
+        }
+    }
+}
+
+impl From<JsonError> for HttpProblem {
+    fn from(error: JsonError) -> Self {
+        let mut problem = if error.is_too_large {
+            Self::new(413, "too_large", Handled::No, error.to_string())
+        } else {
+            Self::invalid_input(error.to_string())
+        };
+        problem.0.pointer = Some(error.pointer);
+        problem
+    }
+}
+
+pub(super) fn with_media_type(text: String, media_type: &'static str) -> Response {
+    let mut response = Response::new(Body::from(text));
+    let media_type = HeaderValue::from_static(media_type);
+    (response.headers_mut()).insert(header::CONTENT_TYPE, media_type);
+    response
+}
+
+fn status_code(status: u16) -> StatusCode {
+    StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+}

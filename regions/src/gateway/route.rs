@@ -1,0 +1,204 @@
+//! [`Route`]: takes a request apart, and gives it to the handler of its operation. Nothing here is
+//! generic, so each listed method compiles only its handler.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::extract::{FromRequest as _, Query, Request};
+use axum::http::{HeaderMap, HeaderValue, header};
+use axum::response::Response;
+use quorate::host::{Body, JsonStyle, Layout};
+use quorate::message::EncodeError;
+use quorate::{Position, System};
+use serde_json::Value;
+
+use super::events;
+use super::operation::{Operation, OperationKind, RouteAnswer};
+use super::problem::{Handled, HttpProblem, LoggedRoute, with_media_type};
+use super::target::RouteUser;
+use crate::json_reply::{CallEnd, ReplyForm};
+use crate::node::Stopping;
+
+/// The parameter of RFC 6750 for a token in a query, which is left to the program's extractor. An
+/// `EventSource` cannot send a header.
+const TOKEN_PARAMETER: &str = "access_token";
+
+/// An operation on a running node.
+pub(super) struct Route {
+    pub(super) operation: Operation,
+    pub(super) arguments: &'static Layout,
+    pub(super) logged: LoggedRoute,
+    pub(super) system: System,
+    pub(super) stopping: Stopping,
+    pub(super) timeout: Duration,
+    pub(super) style: JsonStyle,
+}
+
+/// A request whose user is known, and whose headers are checked.
+pub(super) struct RouteCall {
+    pub(super) route: Arc<Route>,
+    pub(super) user: RouteUser,
+    pub(super) input: RouteInput,
+    /// The key for the actor, or an empty text if the operation takes none.
+    pub(super) idempotency_key: String,
+    /// The position after which a subscription begins.
+    pub(super) after: Position,
+}
+
+/// The JSON from the client, and the JSON of each argument that the program supplies.
+#[derive(Clone)]
+pub(super) struct RouteInput {
+    json: Bytes,
+    pub(super) supplied: Vec<(&'static str, String)>,
+}
+
+impl Route {
+    pub(super) async fn answer(
+        self: Arc<Self>,
+        user: Result<RouteUser, Response>,
+        request: Request,
+    ) -> Response {
+        let mut response = match user {
+            Ok(user) => {
+                let answer = self.handle(user, request).await;
+                answer.unwrap_or_else(|problem| problem.into_response(&self.logged))
+            }
+            Err(rejection) => HttpProblem::of_rejection(rejection, &self.logged).await,
+        };
+        if self.operation.kind == OperationKind::Events {
+            response = events::for_event_source(response);
+        }
+        let no_store = HeaderValue::from_static("no-store");
+        (response.headers_mut()).insert(header::CACHE_CONTROL, no_store);
+        response
+    }
+
+    async fn handle(self: &Arc<Self>, user: RouteUser, request: Request) -> RouteAnswer {
+        let sent_key = self.sent_key(request.headers())?;
+        let idempotency_key = sent_key.map(|it| user.target.idempotency_key(&it));
+        let (json, after) = if self.operation.kind.is_get() {
+            self.read_query(&request)?
+        } else {
+            (read_body(request).await?, Position::NOW)
+        };
+        let supplied = self.operation.supplied.iter().map(|it| {
+            let archive = (it.value)(&*user.extracted).map_err(|it| it.to_string())?;
+            let json = it.layout.json_as(archive.as_bytes(), JsonStyle::default());
+            Ok((it.name, json.map_err(|it| it.to_string())?))
+        });
+        let supplied = supplied.collect::<Result<_, String>>();
+        let call = RouteCall {
+            route: Arc::clone(self),
+            input: RouteInput {
+                json,
+                supplied: supplied.map_err(HttpProblem::mistake)?,
+            },
+            user,
+            idempotency_key: idempotency_key.unwrap_or_default(),
+            after,
+        };
+        (self.operation.handler)(call).await
+    }
+
+    /// Returns the `Idempotency-Key` without its quotes, if the operation needs one.
+    fn sent_key(&self, headers: &HeaderMap) -> Result<Option<Vec<u8>>, HttpProblem> {
+        let mut all = headers.get_all("idempotency-key").iter();
+        let why = match (self.operation.kind, all.next().map(unquoted), all.next()) {
+            (OperationKind::PostOnce, Some(key), None) if !key.is_empty() => return Ok(Some(key)),
+            (OperationKind::PostOnce, ..) => {
+                "this request needs one header `Idempotency-Key`, with a new text such as a UUID; keep that text when you repeat the request"
+            }
+            (OperationKind::Post, Some(_), _) => {
+                "this request would run again if it were repeated, so it takes no header `Idempotency-Key`"
+            }
+            _ => return Ok(None),
+        };
+        Err(HttpProblem::new(
+            400,
+            "invalid_idempotency_key",
+            Handled::No,
+            why,
+        ))
+    }
+
+    /// Returns the parameters as an object of strings, and the position of a subscription.
+    fn read_query(&self, request: &Request) -> Result<(Bytes, Position), HttpProblem> {
+        let query = Query::<Vec<(String, String)>>::try_from_uri(request.uri());
+        let Query(parameters) = query.map_err(|it| HttpProblem::invalid_input(it.body_text()))?;
+        let is_events = self.operation.kind == OperationKind::Events;
+        let is_argument = |name| self.operation.open_arguments().any(|it| it.0 == name);
+        let (mut members, mut after) = (Vec::new(), None);
+        for (name, text) in parameters {
+            if is_events && name == "after" {
+                after = Some(text);
+            } else if name != TOKEN_PARAMETER || is_argument(TOKEN_PARAMETER) {
+                members.push(format!("{}:{}", Value::from(name), Value::from(text)));
+            }
+        }
+        let last_id = request.headers().get("last-event-id");
+        let last_id = last_id.filter(|it| is_events && !it.is_empty());
+        let last_id = last_id.map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
+        let after = last_id.or(after).map_or(Ok(Position::NOW), |it| it.parse());
+        let after = after.map_err(|it| HttpProblem::invalid_input(it.to_string()))?;
+        Ok((format!("{{{}}}", members.join(",")).into(), after))
+    }
+
+    pub(super) fn read(&self, input: &RouteInput) -> Result<Body, HttpProblem> {
+        Ok(self.arguments.read_json(&input.json, &input.supplied)?)
+    }
+
+    pub(super) fn print(&self, form: &ReplyForm, archive: Result<Body, EncodeError>) -> CallEnd {
+        match archive {
+            Ok(archive) => form.print(&archive, self.style),
+            Err(error) => CallEnd::Unprinted(error.to_string()),
+        }
+    }
+
+    /// Answers with the reply that has this archive.
+    pub(super) fn reply(&self, archive: Result<Body, EncodeError>) -> RouteAnswer {
+        respond(self.print(&self.operation.reply, archive))
+    }
+}
+
+pub(super) fn respond(end: CallEnd) -> RouteAnswer {
+    Ok(with_media_type(end.into_answer()?, "application/json"))
+}
+
+/// Reads the body of a POST. An empty one stands for no arguments.
+async fn read_body(request: Request) -> Result<Bytes, HttpProblem> {
+    // A browser sends no other site a request of this media type without asking it first.
+    let media_type = request.headers().get(header::CONTENT_TYPE);
+    let media_type = media_type.and_then(|it| it.to_str().ok()?.split(';').next());
+    if !media_type.is_some_and(|it| it.trim().eq_ignore_ascii_case("application/json")) {
+        let why = "each POST needs the header `Content-Type: application/json`";
+        return Err(HttpProblem::new(
+            415,
+            "unsupported_media_type",
+            Handled::No,
+            why,
+        ));
+    }
+    match Bytes::from_request(request, &()).await {
+        Ok(body) if body.is_empty() => Ok(Bytes::from_static(b"{}")),
+        Ok(body) => Ok(body),
+        Err(error) if error.status() == 413 => {
+            let why = "the body is too large; send it in parts";
+            Err(HttpProblem::new(413, "too_large", Handled::No, why))
+        }
+        Err(error) => Err(HttpProblem::invalid_input(error.body_text())),
+    }
+}
+
+/// Returns the content of a string of RFC 9651, or a bare text as it is.
+fn unquoted(value: &HeaderValue) -> Vec<u8> {
+    let [b'"', content @ .., b'"'] = value.as_bytes() else {
+        return value.as_bytes().to_vec();
+    };
+    let mut bytes = content.iter().copied();
+    let next = || match bytes.next()? {
+        b'\\' => bytes.next().or(Some(b'\\')),
+        byte => Some(byte),
+    };
+    std::iter::from_fn(next).collect()
+}

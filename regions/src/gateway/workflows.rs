@@ -1,0 +1,94 @@
+//! The routes of a kind of workflows (feature `workflows`).
+
+use std::sync::Arc;
+
+use quorate::message::Storable;
+
+use super::operation::{Operation, OperationKind, RouteHandler};
+use super::route::respond;
+use super::routes::{Routes, check_name};
+use super::target::Target;
+use crate::workflow::{Signal, Workflow, WorkflowCall, WorkflowMethod};
+
+impl<I: Storable, O: Storable, E: Storable, X: 'static> Routes<Workflow<I, O, E>, X> {
+    /// Begins the routes of a kind of workflows. The key of the [`Target`] is the workflow's id.
+    /// Make the user a part of it, as in `Target::new(user, [user, id])`.
+    pub fn workflows(
+        kind: Workflow<I, O, E>,
+        prefix: &str,
+        target: impl Fn(&X) -> Target + Send + Sync + 'static,
+    ) -> Self {
+        Self::new(kind, prefix, true, target)
+    }
+
+    /// Lists the POST `start`, with the argument `input`. It is safe to repeat without a key.
+    pub fn start(self) -> Self {
+        self.list_request(OperationKind::PostRepeatable, WorkflowMethod::start::<I>())
+    }
+
+    /// Lists the POST `signal/NAME`, with the argument `value`. It needs an `Idempotency-Key`.
+    ///
+    /// # Panics
+    ///
+    /// If the kind of workflows does not [take](Workflow::signals) this signal.
+    #[track_caller]
+    pub fn signal<T: Storable>(self, signal: Signal<T>) -> Self {
+        let method = WorkflowMethod::signal(&signal).filter(|_| self.name.takes(signal));
+        let method = method.expect("the workflow must take this signal; add it by `.signals(..)`");
+        self.list_request(OperationKind::PostOnce, method)
+    }
+
+    /// Lists the POST `cancel`. It is safe to repeat without a key.
+    pub fn cancel(self) -> Self {
+        self.list_request(OperationKind::PostRepeatable, WorkflowMethod::cancel())
+    }
+
+    /// Lists the GET `status`, which returns the stage and the open steps.
+    pub fn status(self) -> Self {
+        self.list_request(OperationKind::Get, WorkflowMethod::status())
+    }
+
+    /// Lists the GET `outcome`, which returns `null` until the workflow has ended.
+    pub fn outcome(self) -> Self {
+        let method = WorkflowMethod::outcome(self.name);
+        self.list_request(OperationKind::Get, method)
+    }
+
+    fn list_request(mut self, kind: OperationKind, method: WorkflowMethod) -> Self {
+        let path = format!("{}/{}", self.prefix, method.name);
+        (self.operations).push(operation(path, kind, self.name.name(), method));
+        self
+    }
+}
+
+fn operation(
+    path: String,
+    kind: OperationKind,
+    name: quorate::Name<crate::workflow::WorkflowActor>,
+    method: WorkflowMethod,
+) -> Operation {
+    let (signature, method) = (
+        (method.comment, method.arguments, method.reply),
+        Arc::new(method),
+    );
+    let handler: RouteHandler = Box::new(move |call| {
+        let method = Arc::clone(&method);
+        Box::pin(async move {
+            let (route, target) = (&call.route, &call.user.target);
+            let request = WorkflowCall {
+                system: &route.system,
+                actors: &target.keyed(&route.system, name)?,
+                id: &target.key()?,
+                arguments: route.read(&call.input)?,
+                idempotency_key: (kind == OperationKind::PostOnce).then_some(&call.idempotency_key),
+                timeout: route.timeout,
+                style: route.style,
+            };
+            respond(method.call(request).await)
+        })
+    });
+    Operation {
+        check_name: Some(check_name(name, true)),
+        ..Operation::new(path, kind, signature, handler)
+    }
+}

@@ -1,0 +1,143 @@
+//! The OpenAPI document, and the mistakes that a gateway refuses before it serves a request.
+
+use quorate_regions::gateway::{Gateway, Routes};
+use quorate_regions::prelude::*;
+use serde_json::json;
+use tests::simulate;
+
+use super::one_node;
+use super::program::{User, WALLETS, gateway, own_wallet};
+
+#[message]
+struct Page<T>(Vec<T>);
+
+#[test]
+fn the_document_has_the_names_and_comments_of_the_code_and_nothing_private() {
+    let document = gateway().openapi("bank", "1").unwrap();
+    let (pay, schemas) = (
+        &document["paths"]["/wallet/pay"]["post"],
+        &document["components"]["schemas"],
+    );
+    assert_eq!(
+        (&pay["operationId"], &pay["description"]),
+        (&json!("wallet_pay"), &json!("Takes a payment."))
+    );
+    assert_eq!(pay["parameters"][0]["name"], "Idempotency-Key");
+    let arguments = &pay["requestBody"]["content"]["application/json"]["schema"];
+    assert_eq!(
+        arguments["properties"],
+        json!({ "cents": { "type": "integer", "minimum": 0 } })
+    );
+    assert!(
+        pay["responses"]["409"]
+            .to_string()
+            .contains("schemas/Declined")
+    );
+    let receipt = json!({
+        "description": "The proof of a payment.",
+        "type": "object",
+        "properties": {
+            "total": { "type": "integer", "minimum": 0, "description": "The sum of all payments." },
+            "payer": { "type": "string" },
+        },
+        "required": ["total", "payer"],
+        "additionalProperties": false,
+    });
+    assert_eq!(schemas["Receipt"], receipt);
+    let signal = &document["paths"]["/loans/{id}/signal/approval"]["post"];
+    assert_eq!(signal["operationId"], "loans_signal_approval");
+}
+
+#[test]
+fn types_with_one_name_get_their_shapes_appended() {
+    let gateway = Gateway::<()>::new()
+        .read("/numbers", async |_, _: User| Ok(Page(vec![1_u8])))
+        .read("/flags", async |_, _: User| Ok(Page(vec![true])));
+    let document = gateway.openapi("pages", "1").unwrap();
+    let names = document["components"]["schemas"]
+        .as_object()
+        .unwrap()
+        .keys();
+    assert_eq!(names.filter(|it| it.starts_with("Page_")).count(), 2);
+}
+
+#[test]
+fn a_route_that_would_be_unsafe_or_cannot_work_is_refused_with_its_remedy() {
+    let at = |prefix| Routes::keyed(WALLETS, prefix, own_wallet);
+    let (pay, new) = (|| at("/w").post(|it| it.pay), Gateway::<()>::new);
+    for (gateway, words) in [
+        (
+            new().routes(at("/w").get(|it| it.pay)),
+            "/w/pay cannot be served: a GET must change nothing",
+        ),
+        (
+            new().routes(at("/w").post(|it| it.swap)),
+            "`other` has a ref",
+        ),
+        (
+            new().routes(at("/w").post(|it| it.refund)),
+            "`receipt` has a private field",
+        ),
+        (
+            new().routes(at("/w").post(|it| it.count)),
+            "list the method by `stream` or `events`",
+        ),
+        (
+            new().routes(
+                at("/w")
+                    .post(|it| it.swap)
+                    .set("other", |_| -> ActorRef<super::program::Wallet> {
+                        unreachable!()
+                    }),
+            ),
+            "its reply has a ref",
+        ),
+        (
+            new().routes(pay().set("payor", |_| String::new())),
+            "did you mean `payer`?",
+        ),
+        (
+            new().routes(pay().set("cents", |_| 1_u32)),
+            "as `u32`, and the method takes `u64`",
+        ),
+        (
+            new().routes(pay().post_once(|it| it.pay)),
+            "know both it and /w/pay as `w_pay`",
+        ),
+        (
+            new().routes(at("/w/:id").get(|it| it.total)),
+            "its path must be like",
+        ),
+        (
+            new().routes(at("w").get(|it| it.total)),
+            "its path must be like",
+        ),
+        (
+            new().write("/a", async |_, _: User, _: Option<Option<u8>>| Ok(())),
+            "an option within an option",
+        ),
+    ] {
+        let refusal = gateway.openapi("bank", "1").expect_err(words).to_string();
+        assert!(refusal.contains(words), "{refusal}");
+    }
+}
+
+#[test]
+fn a_name_that_the_node_has_not_registered_is_refused() {
+    simulate(async || {
+        let (cluster, _) = one_node().await;
+        let routes = Routes::keyed(
+            Name::<super::program::Wallet>::new("purses"),
+            "/p",
+            own_wallet,
+        );
+        let gateway = Gateway::<()>::new().routes(routes.get(|it| it.total));
+        let refusal = gateway
+            .router(&cluster.node("east", 0).cluster())
+            .unwrap_err();
+        assert!(
+            refusal.to_string().contains("no keyed actors \"purses\""),
+            "{refusal}"
+        );
+    });
+}

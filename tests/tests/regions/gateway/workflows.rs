@@ -1,0 +1,70 @@
+//! Workflows through the gateway.
+
+use serde_json::{Value, json};
+use tests::{simulate, until};
+
+use super::{Browser, one_node, problem};
+
+async fn outcome(user: &Browser, id: &str) -> Value {
+    let ask = async || Some(user.get(&format!("/loans/{id}/outcome")).await.1);
+    until("an outcome", async || {
+        ask().await.filter(|it| !it.is_null())
+    })
+    .await
+}
+
+#[test]
+fn a_user_starts_signals_and_follows_only_their_own_workflows() {
+    simulate(async || {
+        let (_cluster, ann) = one_node().await;
+        let start = async |id, cents| {
+            ann.post(
+                &format!("/loans/{id}/start"),
+                "",
+                &format!(r#"{{"input":{cents}}}"#),
+            )
+            .await
+        };
+        assert_eq!(start("car", 500).await, (200, json!(true)));
+        assert_eq!(start("car", 500).await, (200, json!(false)));
+        assert_eq!(problem(start("car", 501).await), "409 refused yes");
+        let waiting = json!({ "stage": "Waiting", "open_steps": ["approval"] });
+        assert_eq!(ann.get("/loans/car/status").await, (200, waiting));
+        assert_eq!(ann.get("/loans/car/outcome").await, (200, Value::Null));
+
+        let (bob, approval, yes) = (
+            ann.of("bob"),
+            "/loans/car/signal/approval",
+            r#"{"value":true}"#,
+        );
+        assert_eq!(
+            problem(bob.get("/loans/car/status").await),
+            "404 refused yes"
+        );
+        assert_eq!(
+            problem(bob.post(approval, "k", yes).await),
+            "404 refused yes"
+        );
+        for _ in 0..2 {
+            assert_eq!(ann.post(approval, "k", yes).await, (200, json!(true)));
+        }
+        assert_eq!(
+            outcome(&ann, "car").await,
+            json!({ "Done": { "total": 500, "payer": "bank" } })
+        );
+
+        start("boat", 1).await;
+        ann.post("/loans/boat/signal/approval", "k", r#"{"value":false}"#)
+            .await;
+        assert_eq!(
+            outcome(&ann, "boat").await,
+            json!({ "Failed": "not approved" })
+        );
+        start("house", 1).await;
+        assert_eq!(
+            ann.post("/loans/house/cancel", "", "").await,
+            (200, json!(true))
+        );
+        assert_eq!(outcome(&ann, "house").await, "Cancelled");
+    });
+}
