@@ -3,7 +3,6 @@
 use quorate::durable::{GaveUp, ReadError, Table};
 use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
-use serde::Serialize;
 
 use crate::TIMEOUT;
 use crate::invoices::INVOICES;
@@ -22,17 +21,16 @@ pub static ARCHIVE: Table<u64, Order> = Table::new("archive");
 
 /// The saved state of a cart.
 #[message]
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default)]
 pub struct Contents {
     pub items: Vec<String>,
     pub orders: Vec<Order>,
     /// The number of orders that have moved to the archive.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub archived: Option<u64>,
 }
 
 #[message]
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub struct Order {
     pub items: Vec<String>,
     /// The number of the invoice, which follows in a moment.
@@ -40,12 +38,12 @@ pub struct Order {
     /// `None` in an order of an earlier version.
     pub stage: Option<Stage>,
     /// The id of the request that has made the order.
-    #[serde(skip)]
+    #[message(private)]
     request: Option<String>,
 }
 
 #[message]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
     Paying,
     Shipping,
@@ -60,6 +58,7 @@ pub struct Cart(#[autosaved] Contents);
 
 #[actor]
 impl Cart {
+    /// Returns the items and the recent orders.
     pub fn contents(&self) -> Contents {
         self.0.clone()
     }

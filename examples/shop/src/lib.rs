@@ -11,7 +11,7 @@ pub mod provider;
 use quorate_regions::prelude::*;
 
 use cart::{CARTS, Cart, Contents, OPEN_ORDERS};
-pub use http::routes;
+pub use http::{document, routes};
 use importer::{IMPORTERS, Importer};
 use invoices::{INVOICES, Invoices};
 use product::{PRODUCTS, Product, STOCK, Stock};

@@ -15,7 +15,7 @@ async fn main() -> Result<(), MainError> {
     let cluster = shop::actors(node, provider).join().await?;
 
     let address = std::env::var("SHOP_LISTEN").unwrap_or_else(|_| "127.0.0.1:8080".to_owned());
-    let server = axum::serve(TcpListener::bind(address).await?, shop::routes(&cluster));
+    let server = axum::serve(TcpListener::bind(address).await?, shop::routes(&cluster)?);
     cluster
         .serve(|stopping| server.with_graceful_shutdown(stopping))
         .await?;

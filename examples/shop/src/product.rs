@@ -27,6 +27,7 @@ pub struct Stock(#[autosaved] Option<u32>);
 
 #[actor]
 impl Stock {
+    /// Sets the number of pieces, after somebody has counted them.
     pub fn set(&mut self, pieces: u32) {
         self.0 = Some(pieces);
     }

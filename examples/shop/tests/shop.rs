@@ -26,6 +26,18 @@ fn the_types_are_compatible_with_earlier_versions() {
         .run("quorate.schema");
 }
 
+/// A change of the document is a change for all clients, so it must show in a review.
+#[test]
+fn the_committed_document_is_that_of_the_routes() -> Outcome {
+    let document = shop::document()?;
+    if std::env::var_os("UPDATE_OPENAPI").is_some() {
+        std::fs::write("openapi.json", format!("{document:#}\n"))?;
+    }
+    let committed: serde_json::Value = std::fs::read_to_string("openapi.json")?.parse()?;
+    assert!(committed == document, "run the tests with UPDATE_OPENAPI=1");
+    Ok(())
+}
+
 #[tokio::test]
 async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> Outcome {
     let cluster = start(Provider::stand_in(Ledger::default()).await?).await?;
