@@ -36,6 +36,9 @@ mod distance {}
 #[doc = include_str!("../../docs/how-to/effects.md")]
 mod effects {}
 
+#[doc = include_str!("../../docs/how-to/gateway.md")]
+mod gateway {}
+
 #[doc = include_str!("../../docs/how-to/workflows.md")]
 mod workflows {}
 

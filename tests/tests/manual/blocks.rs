@@ -23,6 +23,10 @@ fn check(page: &str, Block { kind, text }: &Block) -> Result<(), String> {
                 ".ci/guides does not use this file",
             )
         }
+        "python" | "ts" => require(
+            read(".ci/gateway").contains(page),
+            ".ci/gateway does not run this page",
+        ),
         // Output or a drawing.
         "text" => Ok(()),
         _ => Err(format!("no test checks a block of the kind {kind:?}")),

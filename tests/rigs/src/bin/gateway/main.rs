@@ -1,0 +1,50 @@
+//! A bank behind a gateway, with real clients. `.ci/gateway` installs and generates those.
+//!
+//! ```text
+//! gateway document          prints the OpenAPI document
+//! gateway clients FOLDER    runs the clients in that folder and a browser, and kills nodes
+//! gateway cost              compares the processor time with that of routes written by hand
+//! gateway node ADDRESS      runs one node, with the `regions.toml` of the working directory
+//! ```
+
+mod bank;
+mod clients;
+mod cost;
+mod node;
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use rigs::Outcome;
+
+/// The time limit of each wait, which only a failure should reach.
+const PATIENCE: Duration = Duration::from_mins(2);
+
+fn main() -> Outcome {
+    let arguments: Vec<_> = std::env::args().skip(1).collect();
+    match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        ["document"] => println!("{:#}", bank::gateway().openapi("bank", "1")?),
+        ["clients", folder] => with_logs(|dir| clients::run(dir, Path::new(folder)))?,
+        ["cost"] => with_logs(cost::run)?,
+        ["node", address] => tokio::runtime::Runtime::new()?.block_on(bank::serve(address))?,
+        _ => return Err("usage: gateway document | clients FOLDER | cost | node ADDRESS".into()),
+    }
+    Ok(())
+}
+
+/// Runs nodes in a folder that stays after a failure.
+fn with_logs(run: impl FnOnce(&Path) -> Outcome) -> Outcome {
+    let dir = tempfile::tempdir()?;
+    run(dir.path()).inspect_err(|_| eprintln!("The logs are in {}.", dir.keep().display()))
+}
+
+fn until(what: &str, mut holds: impl FnMut() -> bool) -> Outcome {
+    let started = Instant::now();
+    while !holds() {
+        if started.elapsed() > PATIENCE {
+            return Err(format!("waited in vain for {what}").into());
+        }
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    Ok(())
+}
