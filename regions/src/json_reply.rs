@@ -1,5 +1,7 @@
 //! [`CallEnd`]: the end of a call in JSON, which the command prints and the gateway answers with.
 
+use quorate::host::RustName::Plain;
+use quorate::host::Schema::Named;
 use quorate::host::{Body, FailedCall, JsonStyle, Layout, Schema};
 use quorate::{CallError, HandlerError, Message, ReadError, SaveError};
 
@@ -26,10 +28,11 @@ pub(crate) enum CallEnd {
 /// The type of a reply, ready for printing.
 pub(crate) struct ReplyForm {
     layout: Layout,
-    /// The type of the reply, or that of the `Ok` if it is a `Result`.
-    #[cfg(feature = "gateway")]
+    /// The type of the reply, or that of the innermost `Ok` if it is a `Result`.
+    #[cfg_attr(not(feature = "gateway"), expect(dead_code))]
     pub(crate) value: &'static Schema,
-    error: Option<&'static Schema>,
+    /// The type of each `Err`, the outermost first.
+    errors: Vec<&'static Schema>,
 }
 
 impl From<CallError> for CallEnd {
@@ -42,35 +45,34 @@ impl From<CallError> for CallEnd {
 }
 
 impl ReplyForm {
-    /// Prepares a type without opaque parts. A `Result` is taken apart.
+    /// Prepares a type without opaque parts. A `Result` is taken apart, also within an `Ok`.
     pub(crate) fn new(reply: &'static Schema) -> Self {
-        match reply {
-            #[cfg_attr(not(feature = "gateway"), expect(unused_variables))]
-            Schema::Of("result", [value, error]) => Self {
-                #[cfg(feature = "gateway")]
-                value,
-                error: Some(error),
-                ..Self::whole(reply)
-            },
-            _ => Self::whole(reply),
+        let (mut value, mut errors) = (reply, Vec::new());
+        while let Schema::Of("result", [ok, error]) = value {
+            value = ok;
+            errors.push(*error);
+        }
+        Self {
+            layout: Layout::of(reply),
+            value,
+            errors,
         }
     }
 
     /// As [`new`](Self::new), but a `Result` is printed as any other enum.
+    #[cfg(any(feature = "gateway", feature = "workflows"))]
     pub(crate) fn whole(value: &'static Schema) -> Self {
         Self {
-            layout: Layout::of(value),
-            #[cfg(feature = "gateway")]
             value,
-            error: None,
+            errors: Vec::new(),
+            ..Self::new(value)
         }
     }
 
-    /// Returns the type of the `Err`, if it is the program's own.
-    pub(crate) fn own_error(&self) -> Option<&'static Schema> {
-        self.error.filter(|error| {
-            !(is::<HandlerError>(error) || is::<SaveError>(error) || is::<ReadError>(error))
-        })
+    /// Returns the types of the errors that are the program's own.
+    #[cfg(feature = "gateway")]
+    pub(crate) fn own_errors(&self) -> impl Iterator<Item = &'static Schema> {
+        self.errors.iter().copied().filter(|it| is_own_error(it))
     }
 
     pub(crate) fn print(&self, reply: &Body, style: JsonStyle) -> CallEnd {
@@ -81,19 +83,15 @@ impl ReplyForm {
     fn try_print(&self, reply: &Body, style: JsonStyle) -> Result<CallEnd, String> {
         let json =
             |style| (self.layout.json_as(reply.as_bytes(), style)).map_err(|it| it.to_string());
-        let text = json(style)?;
-        let Some(error) = self.error else {
+        let (text, failed) = self.take_apart(json(style)?);
+        let Some(error) = failed else {
             return Ok(CallEnd::Value(text));
         };
-        if let Some(value) = content(&text, r#"{"Ok":"#) {
-            return Ok(CallEnd::Value(value));
-        }
-        let content = |text: &str| content(text, r#"{"Err":"#).unwrap_or_default();
-        if self.own_error().is_some() {
-            return Ok(CallEnd::Error(content(&text)));
+        if is_own_error(error) {
+            return Ok(CallEnd::Error(text));
         }
         // The texts of the framework's errors are private fields.
-        let whole = content(&json(JsonStyle::default())?);
+        let (whole, _) = self.take_apart(json(JsonStyle::default())?);
         if !is::<HandlerError>(error) {
             return Ok(CallEnd::Storage(whole));
         }
@@ -101,6 +99,21 @@ impl ReplyForm {
             serde_json::from_str(&whole).map_err(|it| it.to_string())?;
         Ok(CallEnd::Handler(HandlerError::new(status, text)))
     }
+
+    /// Returns the JSON within all `Ok`s, or that within an `Err` together with its type.
+    fn take_apart(&self, mut json: String) -> (String, Option<&'static Schema>) {
+        for error in &self.errors {
+            match content(&json, r#"{"Ok":"#) {
+                Some(value) => json = value,
+                None => return (content(&json, r#"{"Err":"#).unwrap_or(json), Some(error)),
+            }
+        }
+        (json, None)
+    }
+}
+
+fn is_own_error(error: &'static Schema) -> bool {
+    !(is::<HandlerError>(error) || is::<SaveError>(error) || is::<ReadError>(error))
 }
 
 #[derive(serde::Deserialize)]
@@ -116,14 +129,14 @@ fn content(json: &str, start: &str) -> Option<String> {
 
 /// Returns whether a schema is that of the type `T`. Constants have no lasting addresses.
 pub(crate) fn is<T: Message>(schema: &'static Schema) -> bool {
-    matches!((schema, T::SCHEMA), (Schema::Named(name, ..), Schema::Named(own, ..)) if name == own)
+    matches!((schema, T::SCHEMA), (Named(Plain(name), ..), Named(Plain(own), ..)) if name == own)
         && schema.own().layout.shape == T::SHAPE
 }
 
 /// Returns the comment and the arguments in the schema of a method.
 pub(crate) fn comment_and_arguments(method: &'static Schema) -> (&'static str, &'static Schema) {
     match method {
-        Schema::Named(_, comment, arguments) => (comment, arguments),
+        Named(_, comment, arguments) => (comment, arguments),
         arguments => ("", arguments),
     }
 }

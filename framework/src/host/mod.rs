@@ -119,7 +119,9 @@ pub use crate::actor::durable::once::{EncodedCall, FailedCall};
 pub use crate::message::Body;
 #[cfg(feature = "from-json")]
 pub use crate::message::schema::JsonError;
-pub use crate::message::schema::{JsonStyle, Layout, OwnMethod, SchemaField, SchemaVariant};
+pub use crate::message::schema::{
+    JsonStyle, Layout, OwnMethod, RustName, SchemaField, SchemaVariant,
+};
 
 // Durable messages and reminders whose actor does not run.
 pub use self::work::{deliver_unsent, pause_ended, reset_streaming_effects, retry_unsent};

@@ -33,7 +33,12 @@ pub(crate) fn expand(mut input: DeriveInput, problems: Problems) -> TokenStream 
         comment::summary(&input.attrs),
     );
     let schema = parts.schema(&mut input.data);
-    let schema = quote!(&__quorate::Schema::Named(#name, #comment, #schema));
+    let name = if input.generics.params.is_empty() {
+        quote!(Plain(#name))
+    } else {
+        quote!(Generic(::core::any::type_name::<Self>))
+    };
+    let schema = quote!(&__quorate::Schema::Named(__quorate::RustName::#name, #comment, #schema));
     let impls = parts.impls(&schema, rkyv_has(&input.attrs, &["as", "remote", "repr"]));
     let aliases = original.is_some().then(|| enums::make_copy(&mut input));
     quote! {

@@ -50,15 +50,13 @@ pub(super) async fn methods(
         ));
     }
     for it in methods {
-        printer.line(printable(&format!(
-            "{} {} -> {}",
-            it.name, it.arguments, it.reply
-        )));
-        let obstacle = it.obstacle.map(|why| format!("This method {why}."));
-        for note in [it.comment].into_iter().chain(obstacle) {
-            if !note.is_empty() {
-                printer.line(format_args!("    {}", printable(&note)));
-            }
+        let (name, arguments, reply) = (it.name, it.arguments, it.reply);
+        printer.line(printable(&match it.obstacle {
+            Some(why) => format!("{name} {why}"),
+            None => format!("{name} {arguments} -> {reply}"),
+        }));
+        if !it.comment.is_empty() {
+            printer.line(format_args!("    {}", printable(&it.comment)));
         }
     }
     Ok(Exit::Well)

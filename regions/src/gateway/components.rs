@@ -4,7 +4,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate::host::{JsonStyle, Layout, Schema, SchemaField, SchemaVariant};
+use quorate::host::{JsonStyle, Layout, RustName, Schema, SchemaField, SchemaVariant};
 use quorate::{Message as _, Position};
 use serde_json::{Map, Value, json};
 
@@ -18,7 +18,7 @@ type Described = Result<Value, &'static str>;
 
 pub(super) struct Components {
     /// The shapes of all types with one name.
-    shapes: BTreeMap<&'static str, BTreeSet<u64>>,
+    shapes: BTreeMap<String, BTreeSet<u64>>,
     schemas: Map<String, Value>,
     style: JsonStyle,
 }
@@ -26,13 +26,13 @@ pub(super) struct Components {
 impl Components {
     /// Takes all types that the document will have, to find those whose names collide.
     pub(super) fn new(types: impl Iterator<Item = &'static Schema>, style: JsonStyle) -> Self {
-        let shapes = RefCell::new(BTreeMap::from([(PROBLEM, BTreeSet::from([0]))]));
+        let shapes = RefCell::new(BTreeMap::from([(PROBLEM.to_owned(), BTreeSet::from([0]))]));
         for schema in types {
             schema.contains(&|part| {
                 if let Schema::Named(name, ..) = part {
                     let mut shapes = shapes.borrow_mut();
                     shapes
-                        .entry(*name)
+                        .entry(component_name(*name))
                         .or_default()
                         .insert(Layout::of(part).shape);
                 }
@@ -61,7 +61,9 @@ impl Components {
                 return Err("its reply has a stream; list the method by `stream` or `events`");
             }
             // A client needs the text that is the id of an event, and cannot use these fields.
-            Schema::Named("Position", ..) if Layout::of(schema).shape == Position::SHAPE => {
+            Schema::Named(RustName::Plain("Position"), ..)
+                if Layout::of(schema).shape == Position::SHAPE =>
+            {
                 return Err("it takes or returns a `Position`; use the text of that instead");
             }
             Schema::Named(name, comment, named) => return self.named(name, comment, named),
@@ -116,10 +118,11 @@ impl Components {
         )
     }
 
-    fn named(&mut self, name: &'static str, comment: &str, schema: &Schema) -> Described {
-        let name = match self.shapes.get(name) {
+    fn named(&mut self, name: RustName, comment: &str, schema: &Schema) -> Described {
+        let name = component_name(name);
+        let name = match self.shapes.get(&name) {
             Some(shapes) if shapes.len() > 1 => format!("{name}_{:016x}", Layout::of(schema).shape),
-            _ => name.to_owned(),
+            _ => name,
         };
         let definition = match schema {
             Schema::Enum(variants) => self.variants(Some(&name), variants)?,
@@ -218,6 +221,20 @@ impl Components {
             _ => json!({ "type": "string" }),
         }
     }
+}
+
+/// Returns `Page_Vec_Order` for `Page<Vec<Order>>`.
+fn component_name(name: RustName) -> String {
+    let whole = match name {
+        RustName::Plain(name) => name,
+        RustName::Generic(name) => name(),
+    };
+    let paths = whole.split(|it: char| !it.is_alphanumeric() && it != '_' && it != ':');
+    let names = paths.filter_map(|it| it.rsplit(':').next());
+    names
+        .filter(|it| !it.is_empty())
+        .collect::<Vec<_>>()
+        .join("_")
 }
 
 /// Returns whether a request may leave out a field of this type.

@@ -19,7 +19,7 @@ type Work = BoxFuture<'static, Result<Result<Body, EncodeError>, HandlerError>>;
 
 impl<S: Clone + Send + Sync + 'static> Gateway<S> {
     /// Adds a GET that runs your function with the value of your extractor `X`. Use it to read an
-    /// [index](crate::keyed::Index), or several actors.
+    /// [index](crate::keyed::Index), or several actors. The query is left to your extractor.
     pub fn read<X, R, F>(
         self,
         path: &str,
@@ -108,8 +108,10 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
         };
         let handler: RouteHandler =
             Box::new(move |call| Box::pin(run(Arc::clone(&call.route), begin(call))));
-        let operation =
-            Operation::new(path.to_owned(), kind, ("", body, schema_of::<R>()), handler);
+        let operation = Operation {
+            is_function: true,
+            ..Operation::new(path.to_owned(), kind, ("", body, schema_of::<R>()), handler)
+        };
         self.operations([operation], target)
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorate::host::{JsonStyle, Schema};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::builder::GatewayError;
 use super::components::{Components, PROBLEM, described, is_optional, reference};
@@ -19,11 +19,11 @@ pub(super) fn document(
 ) -> Result<Value, GatewayError> {
     let types = operations.iter().flat_map(|it| {
         let replies = [&it.reply].into_iter().chain(&it.item);
-        let replies = replies.flat_map(|it| [Some(it.value), it.own_error()]);
-        replies.flatten().chain([it.arguments])
+        let replies = replies.flat_map(|it| it.own_errors().chain([it.value]));
+        replies.chain([it.arguments])
     });
     let mut components = Components::new(types, style);
-    let (mut paths, mut ids) = (Map::new(), BTreeMap::new());
+    let (mut paths, mut ids, mut patterns) = (json!({}), BTreeMap::new(), BTreeMap::new());
     for operation in operations {
         let mistake = |why| GatewayError::new(operation, why);
         operation.check().map_err(mistake)?;
@@ -33,14 +33,14 @@ pub(super) fn document(
                 operation.id()
             )));
         }
-        let verb = if operation.kind.is_get() {
-            "get"
-        } else {
-            "post"
-        };
-        let described =
+        let (path, verb) = (&operation.path, operation.kind.verb());
+        let first = *patterns.entry(operation.pattern()).or_insert(path);
+        if first != path || paths[path].get(verb).is_some() {
+            let why = format!("{first} takes the same requests; give one of them another path");
+            return Err(mistake(why));
+        }
+        paths[path][verb] =
             describe(operation, &mut components).map_err(|why| mistake(why.to_owned()))?;
-        paths.insert(operation.path.clone(), json!({ verb: described }));
     }
     let mut schemas = components.into_schemas();
     schemas.insert(PROBLEM.to_owned(), problem_details());
@@ -117,7 +117,7 @@ fn responses(
             let about = "Server-sent events. The data of an event without a name is the JSON of `x-item-schema`.";
             let mut events = response(about, events::MEDIA_TYPE, &json!({ "type": "string" }));
             events["content"][events::MEDIA_TYPE]["x-item-schema"] = components.of(item.value)?;
-            if let Some(error) = item.own_error() {
+            if let Some(error) = item.own_errors().next() {
                 events["content"][events::MEDIA_TYPE]["x-error-schema"] = components.of(error)?;
             }
             events
@@ -129,7 +129,7 @@ fn responses(
         &reference(PROBLEM),
     );
     let mut responses = json!({ "200": success, "default": failure });
-    if let Some(error) = reply.own_error() {
+    if let Some(error) = reply.own_errors().next() {
         let error = json!({ "type": "object", "properties": { "error": components.of(error)? } });
         let about = "With the code `error`, the method has returned the error in `error`.";
         responses["409"] = response(
@@ -166,6 +166,7 @@ fn problem_details() -> Value {
             "handled": described(handled, "Whether the method has run for this request. With an Idempotency-Key, `yes` says that this answer is final; after `no`, an earlier request with the key may still have run."),
             "detail": text("An explanation for people."),
             "instance": text("The id under which the server's log has the reason."),
+            "error": { "description": "With the code `error`, the method's own error." },
             "pointer": text("The JSON Pointer of a wrong value in the request."),
         },
         "required": ["title", "status", "code", "handled", "detail"],

@@ -24,6 +24,8 @@ pub(super) type CheckName = Box<dyn Fn(&System) -> Result<bool, String> + Send +
 pub(super) struct Operation {
     pub(super) path: String,
     pub(super) kind: OperationKind,
+    /// Whether this runs a function of the program, and no method.
+    pub(super) is_function: bool,
     pub(super) comment: &'static str,
     /// The arguments of a method, or the body of a function.
     pub(super) arguments: &'static Schema,
@@ -64,6 +66,10 @@ impl OperationKind {
     pub(super) fn is_get(self) -> bool {
         matches!(self, Self::Get | Self::Events)
     }
+
+    pub(super) fn verb(self) -> &'static str {
+        if self.is_get() { "get" } else { "post" }
+    }
 }
 
 impl Operation {
@@ -76,6 +82,7 @@ impl Operation {
         let mut operation = Self {
             path,
             kind,
+            is_function: false,
             comment,
             arguments,
             supplied: Vec::new(),
@@ -159,10 +166,28 @@ impl Operation {
         self.path.split('/').filter_map(parameter)
     }
 
-    /// Returns the path without its parameters, joined by underscores.
+    /// Returns the path without the names of its parameters, as the router compares it.
+    pub(super) fn pattern(&self) -> String {
+        let segments = self
+            .path
+            .split('/')
+            .map(|it| parameter(it).map_or(it, |_| "{}"));
+        segments.collect::<Vec<_>>().join("/")
+    }
+
+    /// Returns the path without its parameters, joined by underscores. A function also has its verb
+    /// and a last parameter, because its path may name a resource: `get_orders_by_id`.
     pub(super) fn id(&self) -> String {
-        let words = self.path.split('/').filter(|it| parameter(it).is_none());
-        let words: Vec<_> = words.filter(|it| !it.is_empty()).collect();
+        let segments = self.path.split('/').skip(1);
+        let mut words: Vec<_> = segments
+            .clone()
+            .filter(|it| parameter(it).is_none())
+            .collect();
+        if self.is_function {
+            words.insert(0, self.kind.verb());
+            let last = segments.last().and_then(parameter);
+            words.extend(last.into_iter().flat_map(|it| ["by", it]));
+        }
         words.join("_").replace(['-', '.', '~'], "_")
     }
 
@@ -177,13 +202,19 @@ impl Operation {
             path.split('/')
                 .all(|it| is_word(parameter(it).unwrap_or(it)))
         };
-        if !self.path.strip_prefix('/').is_some_and(is_valid) || self.id().is_empty() {
+        if !self.path.strip_prefix('/').is_some_and(is_valid) {
             return Err(
                 "its path must be like `/rooms/{room}/say`, with names in ASCII".to_owned(),
             );
         }
         if self.kind == OperationKind::Events && self.position().is_none() {
             return Err("its method must take a `Position`".to_owned());
+        }
+        let mut replies = [&self.reply].into_iter().chain(&self.item);
+        if replies.any(|it| it.own_errors().count() > 1) {
+            return Err(
+                "its reply has two types of errors of your own; join them in one enum".to_owned(),
+            );
         }
         if self.arguments.contains(&is_nested_option) {
             return Err("it takes an option within an option, which JSON cannot tell from `None`; use an enum".to_owned());

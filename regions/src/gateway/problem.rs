@@ -207,7 +207,10 @@ impl From<CallError> for HttpProblem {
         use Handled::{Maybe, No, Yes};
         let text = error.to_string();
         match error {
-            CallError::KeyReused => Self::new(422, "key_reused", No, text),
+            CallError::KeyReused => {
+                let why = "an earlier request with this key has been handled, and had another route or other arguments";
+                Self::new(422, "key_reused", No, why)
+            }
             CallError::TooManyKeys => {
                 let why = "the actor has too many idempotency keys; try again later";
                 Self::new(429, "too_many_keys", No, why)

@@ -52,4 +52,4 @@ pub use self::own::OwnSchema;
 pub use self::plan::{Conversion, Mismatch};
 pub use self::signature::OwnMethod;
 pub(crate) use self::signature::{CallConversion, CallConversions, Signature};
-pub use self::tree::{Schema, SchemaField, SchemaVariant};
+pub use self::tree::{RustName, Schema, SchemaField, SchemaVariant};

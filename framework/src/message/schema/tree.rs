@@ -21,7 +21,16 @@ pub enum Schema {
     Opaque(u64),
     /// The name and the comment of a type or a method in the Rust code, and its type or arguments.
     /// Neither is stored, nor a part of the shape.
-    Named(&'static str, &'static str, &'static Schema),
+    Named(RustName, &'static str, &'static Schema),
+}
+
+/// The name of a type or a method in the Rust code.
+#[derive(Clone, Copy, Debug)]
+pub enum RustName {
+    /// A name without parameters.
+    Plain(&'static str),
+    /// The function `type_name` of a generic type, which no constant can call.
+    Generic(fn() -> &'static str),
 }
 
 /// A field of a struct or of a variant.

@@ -258,7 +258,7 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
                     port: ::quorate::ReplyPort::remote(__port, ::quorate::__private::encode_reply_of::<#method>),
                 })
             },
-            arguments: &::quorate::__private::Schema::Named(#name, #comment, &::quorate::__private::Schema::Arguments(
+            arguments: &::quorate::__private::Schema::Named(::quorate::__private::RustName::Plain(#name), #comment, &::quorate::__private::Schema::Arguments(
                 &[#(#names),*],
                 <<#method as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SCHEMAS,
             )),

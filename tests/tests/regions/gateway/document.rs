@@ -11,6 +11,9 @@ use super::program::{User, WALLETS, gateway, own_wallet};
 #[message]
 struct Page<T>(Vec<T>);
 
+#[message]
+struct Problem(u8);
+
 #[test]
 fn the_document_has_the_names_and_comments_of_the_code_and_nothing_private() {
     let document = gateway().openapi("bank", "1").unwrap();
@@ -49,16 +52,28 @@ fn the_document_has_the_names_and_comments_of_the_code_and_nothing_private() {
 }
 
 #[test]
-fn types_with_one_name_get_their_shapes_appended() {
+fn generic_types_and_the_paths_of_resources_get_names_of_their_own() {
     let gateway = Gateway::<()>::new()
-        .read("/numbers", async |_, _: User| Ok(Page(vec![1_u8])))
-        .read("/flags", async |_, _: User| Ok(Page(vec![true])));
+        .read("/pages", async |_, _: User| {
+            Ok(Page(vec![Some(String::new())]))
+        })
+        .read("/pages/{id}", async |_, _: User| Ok(Page(vec![Problem(1)])))
+        .write("/pages/{id}", async |_, _: User, (): ()| Ok(()));
     let document = gateway.openapi("pages", "1").unwrap();
-    let names = document["components"]["schemas"]
-        .as_object()
-        .unwrap()
-        .keys();
-    assert_eq!(names.filter(|it| it.starts_with("Page_")).count(), 2);
+    let names = document["components"]["schemas"].as_object().unwrap();
+    let own_problem = format!("Problem_{:016x}", <Problem as Message>::SHAPE);
+    for name in [
+        "Page_Option_String",
+        "Page_Problem",
+        "Problem",
+        &own_problem,
+    ] {
+        assert!(names.contains_key(name), "{name}: {names:?}");
+    }
+    let id = |path, verb| &document["paths"][path][verb]["operationId"];
+    assert_eq!(id("/pages", "get"), "get_pages");
+    assert_eq!(id("/pages/{id}", "get"), "get_pages_by_id");
+    assert_eq!(id("/pages/{id}", "post"), "post_pages_by_id");
 }
 
 #[test]
@@ -103,6 +118,12 @@ fn a_route_that_would_be_unsafe_or_cannot_work_is_refused_with_its_remedy() {
         (
             new().routes(pay().post_once(|it| it.pay)),
             "know both it and /w/pay as `w_pay`",
+        ),
+        (
+            new()
+                .routes(pay())
+                .write("/w/pay", async |_, _: User, (): ()| Ok(())),
+            "/w/pay takes the same requests",
         ),
         (
             new().routes(at("/w/:id").get(|it| it.total)),

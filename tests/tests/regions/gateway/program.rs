@@ -81,13 +81,14 @@ impl Wallet {
         status: u16,
         calls: bool,
         cx: &mut Context<Self>,
-    ) -> Result<(), HandlerError> {
+    ) -> Result<Result<(), u8>, HandlerError> {
         if calls {
             cx.singleton(TREASURY).total(None).await?;
         }
         match status {
             0 => panic!("a secret panic"),
             1 => tokio::time::sleep(Duration::from_secs(25)).await,
+            2 => return Ok(Err(7)),
             _ => {}
         }
         Err(HandlerError::new(status, format!("a secret {status}")))

@@ -37,7 +37,7 @@ fn a_repeated_payment_counts_once_and_no_user_reads_the_reply_of_another() {
         let treasury = cluster.node("east", 0).singleton(TREASURY);
         let saved = "http:bcba5ca838f932b82b783a74e0d5891781854c3f31264cbf81e3d4dd0c03cdb8";
         assert!(treasury.pay("ann", 5).once(saved).await.is_ok());
-        assert_eq!(bob.get("/reserve").await, (200, json!(15)));
+        assert_eq!(bob.get("/reserve?for=extractors").await, (200, json!(15)));
 
         // Each decoding of a `HashMap` has another order.
         let shares = (0..20).map(|it| format!(r#""{it}":1"#));
@@ -156,6 +156,7 @@ fn an_error_says_whether_the_call_was_handled_and_keeps_its_secrets() {
         };
         for (path, key, status, calls, expected) in [
             ("/wallet/fail", "c", 404, false, "404 refused yes"),
+            ("/wallet/fail", "nested", 2, false, "409 error yes"),
             ("/wallet/fail", "d", 504, false, "500 internal yes"),
             ("/wallet/fail", "e", 200, false, "500 internal yes"),
             // The key is still free after each of these answers, so the next call may differ.

@@ -97,8 +97,8 @@ pub(super) fn stored_form(word: &str, json: Token<'_>) -> Option<Read> {
         "socket" => (socket, r#"an address such as "10.0.0.1:80""#),
         "uuid" => (uuid, "a UUID"),
         "decimal" => (decimal, r#"a decimal such as "12.50", of up to 28 digits"#),
-        "duration" => (duration, r#"a duration such as "1.5s""#),
-        "signed_duration" => (signed_duration, r#"a duration such as "-1.5s""#),
+        "duration" => (duration, r#"a duration in seconds, such as "1.5s""#),
+        "signed_duration" => (signed_duration, r#"a duration in seconds, such as "-1.5s""#),
         "date" => (date, r#"a date such as "2026-12-24""#),
         "time_of_day" => (time_of_day, r#"a time such as "19:00:00""#),
         "local_timestamp" => (
