@@ -21,6 +21,7 @@ pub(crate) enum CallEnd {
     /// The reply has no JSON, for this reason.
     Unprinted(String),
     /// See [`REFUSED_ARGUMENTS`].
+    #[cfg_attr(not(feature = "workflows"), expect(dead_code))]
     RefusedArguments,
     Failed(FailedCall),
 }

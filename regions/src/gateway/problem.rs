@@ -1,4 +1,4 @@
-//! [`HttpProblem`]: an error as problem details by RFC 9457, which say whether the call was handled.
+//! [`HttpProblem`]: problem details by RFC 9457, which say whether the call was handled.
 //!
 //! The text of a failure may have paths, addresses or a panic, so it goes only to the log.
 

@@ -56,7 +56,7 @@ decisions! {
         "backup operator": tree backup,
         // The handlers of these decide, as `commands` and the test of unsent messages show.
         "client viewer backup operator": keys state request_state unsent workflows drain force_drain
-            hand_off retire move_records change_regions set_scope act_on_key unrevoke,
+            hand_off retire move_records change_regions set_scope act_on_key unrevoke methods call,
         "": own_plan disk retire_own unreached own_state,
     }
     Shard "quorate-regions::Shard" "purses.shard-0" {
