@@ -80,7 +80,7 @@ pub(crate) use self::databases::ConfinedNames;
 pub(crate) use self::databases::{Confinement, StoreName};
 pub(crate) use self::digest::COMMON_SECTIONS;
 pub use self::host_port::HostPort;
-#[cfg(feature = "admin")]
+#[cfg(any(feature = "admin", feature = "gateway"))]
 pub(crate) use self::nearest::nearest;
 use self::problem::Problems;
 pub use self::problem::{ConfigError, Origin, Problem};
