@@ -124,12 +124,12 @@ impl Route {
 
     /// Returns the parameters as an object of strings, and the position of a subscription.
     fn read_query(&self, request: &Request) -> Result<(Bytes, Position), HttpProblem> {
-        if self.operation.is_function {
+        let is_events = self.operation.kind == OperationKind::Events;
+        if self.operation.is_function || (request.uri().query().is_none() && !is_events) {
             return Ok((Bytes::from_static(b"{}"), Position::NOW));
         }
         let query = Query::<Vec<(String, String)>>::try_from_uri(request.uri());
         let Query(parameters) = query.map_err(|it| HttpProblem::invalid_input(it.body_text()))?;
-        let is_events = self.operation.kind == OperationKind::Events;
         let is_argument = |name| self.operation.open_arguments().any(|it| it.0 == name);
         let (mut members, mut after) = (Vec::new(), None);
         for (name, text) in parameters {

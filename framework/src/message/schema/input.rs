@@ -114,13 +114,19 @@ impl Budget {
         )
     }
 
+    #[inline]
     pub(super) fn spend(&mut self, amount: usize) -> Result<(), Mismatch> {
-        let left = self.0.checked_sub(amount);
-        self.0 = left.ok_or_else(|| Mismatch::new("would grow too much in the reader's form"))?;
+        self.0 = self.0.checked_sub(amount).ok_or_else(exhausted)?;
         Ok(())
     }
 }
 
+#[cold]
+fn exhausted() -> Mismatch {
+    Mismatch::new("would grow too much in the reader's form")
+}
+
+#[cold]
 pub(super) fn damaged() -> Mismatch {
     Mismatch::new("is damaged")
 }

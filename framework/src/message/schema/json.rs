@@ -96,7 +96,7 @@ impl Json<'_> {
         let float = match &*layout.word {
             "f32" => format!("{:?}", f32::from_bits(bits as u32)),
             "f64" => format!("{:?}", f64::from_bits(bits as u64)),
-            "bool" => return self.raw(bits != 0),
+            "bool" => return self.show(bits != 0),
             "char" => {
                 return self.string(&char::from_u32(bits as u32).ok_or_else(damaged)?.to_string());
             }
@@ -107,15 +107,15 @@ impl Json<'_> {
         };
         match &*float {
             "NaN" | "inf" | "-inf" => self.string(&float),
-            _ => self.raw(float),
+            _ => self.raw(&float),
         }
     }
 
     fn integer(&mut self, number: impl Display, size: usize) -> Result<(), Mismatch> {
         if self.style.quotes_wide_integers && size >= size_of::<u64>() {
-            return self.raw(format_args!("\"{number}\""));
+            return self.show(format_args!("\"{number}\""));
         }
-        self.raw(number)
+        self.show(number)
     }
 
     fn actor_ref(&mut self, at: usize) -> Result<(), Mismatch> {
@@ -219,28 +219,30 @@ impl Json<'_> {
         items: impl IntoIterator<Item = T>,
         mut write: impl FnMut(&mut Self, T) -> Result<(), Mismatch>,
     ) -> Result<(), Mismatch> {
-        self.raw(open)?;
+        self.mark(open)?;
         for (index, item) in items.into_iter().enumerate() {
             if index > 0 {
-                self.raw(',')?;
+                self.mark(',')?;
             }
             write(self, item)?;
         }
-        self.raw(close)
+        self.mark(close)
     }
 
     fn key(&mut self, key: &str) -> Result<(), Mismatch> {
         self.string(key)?;
-        self.raw(':')
+        self.mark(':')
     }
 
     fn string(&mut self, text: &str) -> Result<(), Mismatch> {
-        let is_escaped = |it: char| matches!(it, '"' | '\\') || it.is_control();
-        if !text.contains(is_escaped) {
-            self.text.extend(["\"", text, "\""]);
-            return self.budget.spend(text.len() + 2);
+        // In UTF-8, the control characters beyond ASCII begin with 0xc2.
+        let may_be_escaped = |it| matches!(it, 0..b' ' | b'"' | b'\\' | 0x7f | 0xc2);
+        if !text.bytes().any(may_be_escaped) {
+            self.mark('"')?;
+            self.raw(text)?;
+            return self.mark('"');
         }
-        self.raw(std::fmt::from_fn(|f| {
+        self.show(std::fmt::from_fn(|f| {
             f.write_char('"')?;
             for letter in text.chars() {
                 match letter {
@@ -253,7 +255,17 @@ impl Json<'_> {
         }))
     }
 
-    fn raw(&mut self, text: impl Display) -> Result<(), Mismatch> {
+    fn mark(&mut self, mark: char) -> Result<(), Mismatch> {
+        self.text.push(mark);
+        self.budget.spend(1)
+    }
+
+    fn raw(&mut self, text: &str) -> Result<(), Mismatch> {
+        self.text.push_str(text);
+        self.budget.spend(text.len())
+    }
+
+    fn show(&mut self, text: impl Display) -> Result<(), Mismatch> {
         let before = self.text.len();
         let _ = write!(self.text, "{text}");
         self.budget.spend(self.text.len() - before)

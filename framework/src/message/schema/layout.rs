@@ -283,7 +283,13 @@ impl Layout {
 
     /// Returns whether this type, or any type in it, passes the test.
     pub(super) fn contains(&self, test: fn(&Structure) -> bool) -> bool {
-        test(&self.structure) || self.structure.parts().iter().any(|it| it.contains(test))
+        let in_fields = |fields: &[LaidField]| fields.iter().any(|it| it.layout.contains(test));
+        test(&self.structure)
+            || match &self.structure {
+                Structure::Record(fields) => in_fields(fields),
+                Structure::Union(variants) => variants.iter().any(|it| in_fields(&it.fields)),
+                other => other.parts().iter().any(|it| it.contains(test)),
+            }
     }
 
     /// Returns whether the structure of any part is unknown.

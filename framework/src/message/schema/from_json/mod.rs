@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! reader   checks JSON against a layout, and makes a value of it
-//! tokens   takes one level of JSON apart, by serde_json
+//! tokens   lets serde_json check the syntax, and takes one level of JSON apart
 //! texts    numbers, times, ids and bytes, from their texts
 //! value    a value without its Rust type, and its archive
 //! ```

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::tokens::{self, Token};
+use super::tokens::{self, Token, Tokens};
 use super::value::Parsed;
 use super::{JsonError, texts};
 use crate::message::schema::layout::{LaidField, LaidVariant, Layout, Structure};
@@ -88,14 +88,14 @@ impl JsonReader {
 
     fn each<'a, 'l>(
         &mut self,
-        elements: Vec<Token<'a>>,
+        elements: Tokens<'a>,
         layout: impl Fn(usize) -> &'l Layout,
     ) -> ReadAll<'a> {
         let read = |(index, json)| {
             let value = self.value(layout(index), json);
             value.map_err(|error| error.within(index))
         };
-        elements.into_iter().enumerate().map(read).collect()
+        elements.enumerate().map(read).collect()
     }
 
     fn map<'a>(&mut self, entry: &Layout, json: Token<'a>) -> Read<'a> {
@@ -122,7 +122,7 @@ impl JsonReader {
             if let Some(variant) = find(&name).filter(|it| it.fields.is_empty()) {
                 return Ok(Parsed::Variant(variant.tag, Vec::new()));
             }
-        } else if let Some([(name, json)]) = json.object().as_deref()
+        } else if let Ok([(name, json)]) = members(json).as_deref()
             && let Some(variant) = find(name).filter(|it| !it.fields.is_empty())
         {
             let fields = self.fields(&variant.fields, *json);
@@ -154,28 +154,31 @@ impl JsonReader {
     ) -> ReadAll<'a> {
         let supplied = |field: &LaidField| supplied.iter().find(|it| it.0 == field.name);
         let open = || (fields.iter().enumerate()).filter(|(_, it)| supplied(it).is_none());
-        let mut given = vec![None; fields.len()];
-        for (name, json) in members(json)? {
-            let Some((index, _)) = open().find(|(_, it)| it.name == name) else {
+        let mut values: Vec<_> = fields.iter().map(|_| None).collect();
+        for (name, json) in json.object().ok_or_else(no_object)? {
+            let name = name.string().ok_or_else(no_object)?;
+            let Some((index, field)) = open().find(|(_, it)| it.name == name) else {
                 return Err(unknown_field(open().map(|(_, it)| &*it.name)).within(name));
             };
-            if given[index].replace(json).is_some() {
+            if values[index].is_some() {
                 return Err(twice().within(name));
             }
+            let value = self.value(&field.layout, json);
+            values[index] = Some(value.map_err(|error| error.within(name))?);
         }
-        let mut read = |field: &LaidField, given: Option<Token<'a>>| {
-            let json = match (supplied(field), given) {
-                (Some((_, text)), _) => tokens::document(text.as_bytes())?,
-                (None, Some(json)) => json,
-                (None, None) if matches!(&*field.layout.word, "option" | "()") => Token::NULL,
-                (None, None) => return Err(JsonError::new("is missing")),
+        let mut absent = |field: &LaidField| {
+            let json = match supplied(field) {
+                Some((_, text)) => tokens::document(text.as_bytes())?,
+                None if matches!(&*field.layout.word, "option" | "()") => Token::NULL,
+                None => return Err(JsonError::new("is missing")),
             };
             self.value(&field.layout, json)
         };
-        let fields = fields.iter().zip(given);
-        fields
-            .map(|(field, given)| read(field, given).map_err(|error| error.within(&field.name)))
-            .collect()
+        let complete = |(value, field): (Option<_>, &LaidField)| match value {
+            Some(value) => Ok(value),
+            None => absent(field).map_err(|error| error.within(&field.name)),
+        };
+        values.into_iter().zip(fields).map(complete).collect()
     }
 }
 
@@ -185,17 +188,23 @@ fn text(json: Token<'_>) -> Result<Cow<'_, str>, JsonError> {
 }
 
 fn members(json: Token<'_>) -> Result<Vec<(Cow<'_, str>, Token<'_>)>, JsonError> {
-    json.object().ok_or_else(|| JsonError::must_be("an object"))
+    let members = json.object().ok_or_else(no_object)?;
+    let members = members.map(|(key, value)| Some((key.string()?, value)));
+    members.collect::<Option<_>>().ok_or_else(no_object)
 }
 
-fn exactly(length: usize, json: Token<'_>) -> Result<Vec<Token<'_>>, JsonError> {
-    let elements = json.array().filter(|it| it.len() == length);
+fn no_object() -> JsonError {
+    JsonError::must_be("an object")
+}
+
+fn exactly(length: usize, json: Token<'_>) -> Result<Tokens<'_>, JsonError> {
+    let elements = json.array().filter(|it| it.clone().count() == length);
     elements.ok_or_else(|| JsonError::must_be(format_args!("an array of {length} elements")))
 }
 
 /// Returns the saved form of a ref, which has only its name and its key (rule W41).
 fn actor_ref(json: Token<'_>) -> Read<'static> {
-    let members = json.object().unwrap_or_default();
+    let members = members(json).unwrap_or_default();
     let member = |name| members.iter().find(|it| it.0 == name)?.1.string();
     let node = match (member("name"), member("key")) {
         (Some(name), Some(key)) if members.len() == 2 => format!("\0n{name}\0{key}"),

@@ -46,8 +46,8 @@ pub(super) fn plain(layout: &Layout, json: Token<'_>) -> Read {
 }
 
 fn integer(text: &str, is_signed: bool, size: usize) -> Read {
-    let (unused, number) = (128 - 8 * size, Scaled::parse(text));
-    let number = number.and_then(|it| it.with_scale(0));
+    let unused = 128 - 8 * size;
+    let number = Scaled::whole(text).or_else(|| Scaled::parse(text)?.with_scale(0));
     let expected = |min, max| JsonError::must_be(format_args!("an integer from {min} to {max}"));
     if is_signed {
         let (min, max) = (i128::MIN >> unused, i128::MAX >> unused);
@@ -127,6 +127,16 @@ struct Scaled {
 }
 
 impl Scaled {
+    /// Reads the usual form of an integer, which has only digits.
+    fn whole(text: &str) -> Option<Self> {
+        let digits = text.parse::<u64>().ok().filter(|_| !text.starts_with('+'));
+        Some(Self {
+            is_negative: false,
+            digits: digits?.into(),
+            scale: 0,
+        })
+    }
+
     /// Reads a number in any form of JSON, such as `-1.50` or `1e3`.
     fn parse(text: &str) -> Option<Self> {
         let unsigned = text.strip_prefix('-');

@@ -2,10 +2,7 @@
 //! keeps all its digits, and only the schema decides how deep the reader goes.
 
 use std::borrow::Cow;
-use std::fmt;
 
-use serde::Deserializer as _;
-use serde::de::{MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::JsonError;
@@ -14,6 +11,10 @@ use crate::message::codec::json::NESTING_MAX;
 /// The text of one JSON value. Its syntax is checked, and it has no white space around it.
 #[derive(Clone, Copy)]
 pub(super) struct Token<'a>(&'a str);
+
+/// The rest of an array or an object, whose syntax is checked. Keys and values take turns.
+#[derive(Clone)]
+pub(super) struct Tokens<'a>(&'a str);
 
 /// Checks the syntax of a whole text, which may begin with a byte order mark.
 pub(super) fn document(bytes: &[u8]) -> Result<Token<'_>, JsonError> {
@@ -34,7 +35,7 @@ impl<'a> Token<'a> {
     /// Returns the content of a string.
     pub(super) fn string(self) -> Option<Cow<'a, str>> {
         match self.0.strip_prefix('"')?.strip_suffix('"')? {
-            plain if !plain.contains('\\') => Some(plain.into()),
+            plain if plain.bytes().all(|it| it != b'\\') => Some(plain.into()),
             _ => serde_json::from_str(self.0).ok().map(Cow::Owned),
         }
     }
@@ -44,15 +45,14 @@ impl<'a> Token<'a> {
         self.string().unwrap_or(self.0.into())
     }
 
-    pub(super) fn array(self) -> Option<Vec<Self>> {
-        let elements: Vec<&RawValue> = serde_json::from_str(self.0).ok()?;
-        Some(elements.into_iter().map(|it| Self(it.get())).collect())
+    pub(super) fn array(self) -> Option<Tokens<'a>> {
+        Some(Tokens(self.0.strip_prefix('[')?.strip_suffix(']')?))
     }
 
-    /// Returns all members of an object, also those with equal keys.
-    pub(super) fn object(self) -> Option<Vec<(Cow<'a, str>, Self)>> {
-        let mut json = serde_json::Deserializer::from_str(self.0);
-        json.deserialize_map(Members).ok()?
+    /// Returns the keys and values of an object, also those with equal keys.
+    pub(super) fn object(self) -> Option<impl Iterator<Item = (Self, Self)>> {
+        let mut tokens = Tokens(self.0.strip_prefix('{')?.strip_suffix('}')?);
+        Some(std::iter::from_fn(move || tokens.next().zip(tokens.next())))
     }
 
     /// Returns the JSON without white space, for a field that holds any JSON.
@@ -94,23 +94,35 @@ impl<'a> Token<'a> {
     }
 }
 
-struct Members;
+impl<'a> Iterator for Tokens<'a> {
+    type Item = Token<'a>;
 
-impl<'a> Visitor<'a> for Members {
-    type Value = Option<Vec<(Cow<'a, str>, Token<'a>)>>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<M: MapAccess<'a>>(self, mut map: M) -> Result<Self::Value, M::Error> {
-        let mut members = Vec::new();
-        while let Some((key, value)) = map.next_entry::<&RawValue, &RawValue>()? {
-            let Some(key) = Token(key.get()).string() else {
-                return Ok(None);
-            };
-            members.push((key, Token(value.get())));
+    fn next(&mut self) -> Option<Token<'a>> {
+        let (bytes, is_separator) = (self.0.as_bytes(), |it| matches!(it, 0..=b' ' | b',' | b':'));
+        let start = bytes.iter().position(|it| !is_separator(*it))?;
+        let (mut end, mut depth) = (start, 0_usize);
+        while let Some(byte) = bytes.get(end).filter(|it| depth > 0 || !is_separator(**it)) {
+            match byte {
+                b'"' => end = closing_quote(bytes, end + 1)?,
+                b'[' | b'{' => depth += 1,
+                b']' | b'}' => depth -= 1,
+                _ => {}
+            }
+            end += 1;
         }
-        Ok(Some(members))
+        let token = Token(&self.0[start..end]);
+        self.0 = &self.0[end..];
+        Some(token)
+    }
+}
+
+/// Returns the position of the quote that ends the string whose content begins at `at`.
+fn closing_quote(bytes: &[u8], mut at: usize) -> Option<usize> {
+    loop {
+        match bytes.get(at)? {
+            b'"' => return Some(at),
+            b'\\' => at += 2,
+            _ => at += 1,
+        }
     }
 }
