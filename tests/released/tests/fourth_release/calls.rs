@@ -1,4 +1,7 @@
-//! Durable calls beside released nodes, which know none. New nodes run in this process.
+//! Durable calls and `quorate call` beside released nodes, which know neither. New nodes run in
+//! this process.
+
+use std::path::Path;
 
 use futures_util::future::join_all;
 use quorate_regions::prelude::*;
@@ -34,8 +37,11 @@ async fn a_workflow_waits_for_format_6_and_then_makes_its_call_once() {
     let old = std::env::var("RELEASED_SHOP").expect("the path of a program");
     let mut nodes = [0, 1, 2].map(|it| Node::new(dir.path(), ["r0"; NODES], it, &old));
     all_work(&mut nodes).await;
+    let refusal = add_by_command(dir.path()).await;
+    assert!(refusal.contains("does not know this command"), "{refusal}");
     let [first, others @ ..] = &mut nodes;
     let mut new = vec![upgrade(first).await];
+    assert_eq!(add_by_command(dir.path()).await, "1\n");
     let tip = new[0].workflows(TIPS).get("first");
     assert!(matches!(tip.start(()).timeout(PATIENCE).await, Ok(Ok(_))));
     let names_the_format =
@@ -51,6 +57,16 @@ async fn a_workflow_waits_for_format_6_and_then_makes_its_call_once() {
         "{outcome:?}"
     );
     join_all(new.into_iter().map(Cluster::leave)).await;
+}
+
+async fn add_by_command(dir: &Path) -> String {
+    let (file, mut output) = (dir.join("n1.toml"), Vec::new());
+    let line = format!(
+        "quorate --config {} call jars cafe add --timeout 2min",
+        file.display()
+    );
+    quorate_regions::cli::run(line.split(' ').map(Into::into), &mut output, false).await;
+    String::from_utf8_lossy(&output).into_owned()
 }
 
 async fn upgrade(node: &mut Node) -> Cluster {

@@ -51,6 +51,12 @@ fn a_subscription_resumes_after_its_last_event_or_its_beginning() {
         assert_eq!(events.next().await, None);
         assert_eq!(since.elapsed().as_secs() / 60, 5);
 
+        let prune = || ann.post("/wallet/prune", "p", r#"{"number":2,"length":300000}"#);
+        assert_eq!(prune().await.0, 200);
+        assert_eq!(problem(prune().await), "409 already_handled yes");
+        let pruned = ann.get(&format!("/wallet/payments?after={begun}")).await;
+        assert_eq!(problem(pruned), "410 pruned yes");
+
         let wrong = ann.get("/wallet/payments?after=soon").await;
         assert_eq!(problem(wrong), "400 invalid_input no");
         assert_eq!(ann.of("outage").subscribe("", "").await.next().await, None);

@@ -4,7 +4,10 @@
 //! - `requests`, `events`, `workflows`: the answers of the gateway; `faults` disturbs them.
 //! - `document`: the OpenAPI document, and the mistakes in a list of routes.
 //! - `commands`: `quorate methods` and `quorate call`.
+//! - `clusters`: both kinds of calls in clusters that are distant, full, confined or changing.
 
+#[cfg(feature = "slow")]
+mod clusters;
 mod commands;
 mod document;
 mod events;

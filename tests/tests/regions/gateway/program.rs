@@ -114,6 +114,12 @@ impl Wallet {
         Ok(cx.stream(futures_util::stream::iter(items)))
     }
 
+    /// Removes a payment, and returns a text of this length.
+    pub(crate) fn prune(&mut self, number: u64, length: u32, cx: &mut Context<Self>) -> String {
+        cx.remove(PAYMENTS, &number).stage();
+        "x".repeat(length as usize)
+    }
+
     pub(crate) fn swap(&self, other: ActorRef<Self>) -> ActorRef<Self> {
         other
     }
@@ -188,6 +194,7 @@ pub(crate) fn gateway() -> Gateway {
         .set("payer", |user| user.name.clone())
         .post_once(|it| it.split)
         .post_once(|it| it.fail)
+        .post_once(|it| it.prune)
         .events(|it| it.payments)
         .stream(|it| it.count);
     let plain = Routes::keyed(WALLETS, "/plain", own_wallet).post(|it| it.fail);

@@ -53,6 +53,20 @@ fn a_user_starts_signals_and_follows_only_their_own_workflows() {
             json!({ "Done": { "total": 500, "payer": "bank" } })
         );
 
+        // An id is decoded exactly once, so each of these is another workflow.
+        for id in [
+            "car%3Fa",
+            "car%253Fa",
+            "car+a",
+            "car%20a",
+            "Car",
+            "c%C3%A4r",
+        ] {
+            assert_eq!(start(id, 1).await, (200, json!(true)), "{id}");
+        }
+        assert_eq!(start("c%61r", 500).await, (200, json!(false)));
+        assert_eq!(problem(start("", 1).await), "400 invalid_key no");
+
         start("boat", 1).await;
         ann.post("/loans/boat/signal/approval", "k", r#"{"value":false}"#)
             .await;

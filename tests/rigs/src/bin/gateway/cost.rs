@@ -10,9 +10,9 @@ use serde_json::json;
 use crate::node::{Connection, Node};
 
 const CONNECTIONS: usize = 8;
-/// The two routes take turns, so that a slow minute of the machine meets both.
-const ROUNDS: usize = 5;
-const ROUND: Duration = Duration::from_secs(2);
+/// The two routes take turns, so that a slow second of the machine meets both.
+const ROUNDS: usize = 40;
+const ROUND: Duration = Duration::from_millis(250);
 /// The microseconds in a tick of `/proc/PID/stat`.
 const TICK: f64 = 10_000.0;
 
