@@ -387,7 +387,7 @@ pub(super) async fn ask_about_name<F: Future<Output = Result<AdminReply, CallErr
                 Ok(Err((NOT_FOUND, why))) => {
                     refusal = Some(more_helpful(refusal.unwrap_or_default(), why));
                 }
-                Err(CallError::UnknownMessage { .. }) => {}
+                Err(error) if is_unknown_request(&error) => {}
                 answer => return text(answer),
             }
         }
@@ -398,6 +398,13 @@ pub(super) async fn ask_about_name<F: Future<Output = Result<AdminReply, CallErr
         let name = (member.region.as_str(), member.node.as_str());
         next = client.lookup(name, INSPECTOR).await.ok();
     }
+}
+
+/// Returns whether the release of a node lacks a method of the inspector. A node with roles denies
+/// such a method before it looks for it, because an unlisted method is only for nodes (Z2).
+fn is_unknown_request(error: &CallError) -> bool {
+    matches!(error, CallError::UnknownMessage { .. })
+        || matches!(error, CallError::Denied(why) if why.ends_with("only nodes may do that"))
 }
 
 /// Waits for actors to move, and says so from time to time.
