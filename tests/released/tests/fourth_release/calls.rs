@@ -41,7 +41,9 @@ async fn a_workflow_waits_for_format_6_and_then_makes_its_call_once() {
     assert!(refusal.contains("does not know this command"), "{refusal}");
     let [first, others @ ..] = &mut nodes;
     let mut new = vec![upgrade(first).await];
-    assert_eq!(add_by_command(dir.path()).await, "1\n");
+    // The released nodes list the new member a little later.
+    let add = async || Some(add_by_command(dir.path()).await).filter(|it| *it != refusal);
+    becomes("1\n".to_owned(), add).await;
     let tip = new[0].workflows(TIPS).get("first");
     assert!(matches!(tip.start(()).timeout(PATIENCE).await, Ok(Ok(_))));
     let names_the_format =
