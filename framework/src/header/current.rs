@@ -1,6 +1,6 @@
 //! The actor on whose behalf this thread runs, set while the actor is polled.
 //!
-//! So a lease bounds every effect of its actor, a call of an actor to itself is an error, and a
+//! So a lease bounds every output of its actor, a call of an actor to itself is an error, and a
 //! reply port that is dropped says why. A task of [`Context::spawn`](crate::Context::spawn) runs on
 //! behalf of its actor, too. Any other task runs on behalf of no actor, even if an actor has
 //! spawned it; but a reply port that was moved there is still bound to the actor's lease.
@@ -45,7 +45,7 @@ struct ActorFrame {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Role {
     Turn,
-    /// A turn whose effects wait in the actor's gate.
+    /// A turn whose outputs wait in the actor's gate.
     Pipelined,
     /// Code beside the actor's own turns, which may call the actor.
     Beside,
@@ -212,7 +212,7 @@ impl Current {
         self.header.ending(self.incarnation)
     }
 
-    /// The lease that the incarnation's effects are bound to.
+    /// The lease that the incarnation's outputs are bound to.
     pub(crate) fn lease(&self) -> Option<&Lease> {
         self.header.lease()
     }
@@ -379,13 +379,13 @@ pub(crate) fn may_act() -> bool {
     with(|header, _| header.may_act()).unwrap_or(true)
 }
 
-/// The running actor's lease is not valid any more: it may have no effect.
+/// The running actor's lease is not valid any more: it may have no output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LeaseExpired;
 
-/// Permits one effect, and returns the fencing token for it.
+/// Permits one output, and returns the fencing token for it.
 #[inline]
-pub(crate) fn token_for_effect() -> Result<FencingToken, LeaseExpired> {
+pub(crate) fn token_for_output() -> Result<FencingToken, LeaseExpired> {
     with(|header, _| {
         if header.may_act() {
             Ok(header.token())

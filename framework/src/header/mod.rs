@@ -419,7 +419,7 @@ impl Header {
         self.signals.has_lease_expired() || !self.has_valid_lease()
     }
 
-    /// The lease that the actor's effects are bound to.
+    /// The lease that the actor's outputs are bound to.
     #[inline]
     pub(crate) fn lease(&self) -> Option<&Lease> {
         self.lease.as_ref().map(|held| &held.lease)

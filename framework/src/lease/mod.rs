@@ -1,7 +1,7 @@
-//! [`Lease`]: the right of one instance of a singleton to have effects.
+//! [`Lease`]: the right of one instance of a singleton to have outputs.
 //!
 //! The framework checks the lease before the start of its actor, before each message, and before
-//! each effect: a reply, a request, a timer, a monitor, a spawn. Granting, renewing and timing
+//! each output: a reply, a request, a timer, a monitor, a spawn. Granting, renewing and timing
 //! leases is the business of the code that provides the [`Validity`].
 //!
 //! ```text

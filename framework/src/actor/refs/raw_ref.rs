@@ -268,7 +268,7 @@ impl<A: Actor> RawRef<A> {
         &self,
         method: M,
     ) -> Result<(), CastError<A::Message>> {
-        let Ok(token) = current::token_for_effect() else {
+        let Ok(token) = current::token_for_output() else {
             return Err(CastError::LeaseExpired(message_of(method)));
         };
         if current::is_pipelined() {
@@ -284,7 +284,7 @@ impl<A: Actor> RawRef<A> {
     /// Casts a message of the public enum to an actor in this process.
     pub(crate) fn send_message(&self, message: A::Message) -> Result<(), CastError<A::Message>> {
         sends::note();
-        match current::token_for_effect() {
+        match current::token_for_output() {
             Ok(_) if current::is_pipelined() => pipeline::hold_message(self, message),
             Ok(token) => self.send_message_as(message, token),
             Err(_) => Err(CastError::LeaseExpired(message)),

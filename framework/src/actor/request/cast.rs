@@ -250,7 +250,7 @@ pub(crate) async fn send_local<A: Actor>(
         return Err(CastError::Full(message));
     };
     // Checked again, as the cast has waited.
-    let Ok(token) = current::token_for_effect() else {
+    let Ok(token) = current::token_for_output() else {
         return Err(CastError::LeaseExpired(message));
     };
     // An incarnation that ends makes room by refusing its messages, and handles no more.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::actor::durable::pipeline::{GatedEffect, HeldKind, Pipeline};
+use crate::actor::durable::pipeline::{GatedOutput, HeldKind, Pipeline};
 use crate::actor::request::guard::GuardedPeer;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
@@ -68,8 +68,8 @@ struct PortExt<T> {
 /// The gate that a reply must pass (G5).
 struct PortGate<T> {
     pipeline: Arc<Pipeline>,
-    /// Makes the effect of a reply. That needs `T: Send`, which [`ReplyPort::send`] lacks.
-    effect: fn(PortExt<T>, T) -> GatedEffect,
+    /// Makes the output of a reply. That needs `T: Send`, which [`ReplyPort::send`] lacks.
+    output: fn(PortExt<T>, T) -> GatedOutput,
     /// Whether the reply is an `Err` that the method has returned.
     is_returned_error: bool,
 }
@@ -260,7 +260,7 @@ impl<T> PortExt<T> {
             } else {
                 HeldKind::Outcome
             };
-            return gate.pipeline.hold((gate.effect)(self, reply), kind);
+            return gate.pipeline.hold((gate.output)(self, reply), kind);
         }
         let Self {
             caller, answerer, ..
@@ -286,8 +286,8 @@ impl<T> PortExt<T> {
 }
 
 impl<T: Send + 'static> PortExt<T> {
-    fn into_effect(self, reply: T) -> GatedEffect {
-        GatedEffect::Answer(Box::new(|released| match released {
+    fn into_output(self, reply: T) -> GatedOutput {
+        GatedOutput::Answer(Box::new(|released| match released {
             Ok(()) => self.send(reply),
             Err(error) => self.caller.fail(Failure::Lost(error)),
         }))
@@ -384,7 +384,7 @@ impl<T: Send + 'static> Port for ReplyPort<T> {
         ext.gate = answerer.1.clone().map(|pipeline| {
             Box::new(PortGate {
                 pipeline,
-                effect: PortExt::into_effect,
+                output: PortExt::into_output,
                 is_returned_error: false,
             })
         });

@@ -7,7 +7,7 @@ use tokio::task::coop::consume_budget;
 
 use super::queue::ItemQueue;
 use super::{Channel, StreamError, StreamSendError};
-use crate::actor::durable::pipeline::{self, GatedEffect, HeldKind, Pipeline};
+use crate::actor::durable::pipeline::{self, GatedOutput, HeldKind, Pipeline};
 use crate::actor::request::CallError;
 use crate::actor::request::reply::why_dropped;
 use crate::actor::turn::sends;
@@ -116,7 +116,7 @@ impl<T: Send + 'static> StreamSender<T> {
             Ok(()) => channel.change(|queue| queue.release(place)),
             Err(error) => drop(channel.change(|queue| queue.cut(place, error))),
         };
-        gate.hold(GatedEffect::Answer(Box::new(release)), HeldKind::Message);
+        gate.hold(GatedOutput::Answer(Box::new(release)), HeldKind::Message);
     }
 }
 

@@ -79,7 +79,7 @@ pub(super) fn send<A: Actor, M: Message>(
 ) -> Result<impl Future<Output = Result<ReceivedReply, Failure>>, Failure> {
     let gone = Failure::Refused(Refusal::Gone);
     let not_encoded = |error| Failure::Lost(CallError::not_encoded(&error));
-    let token = current::token_for_effect();
+    let token = current::token_for_output();
     let mut head = MessageHead {
         target: 0,
         id,

@@ -11,8 +11,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tracing::{Instrument, Span};
 
-use super::effects::{CastTarget, GatedEffect};
 use super::gate::{HELD_MAX, HeldKind};
+use super::outputs::{CastTarget, GatedOutput};
 use super::{Pipeline, running};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
@@ -76,7 +76,7 @@ fn hold_sending(
     let unsent = UnsentCast(actor, None);
     let sending = async move { unsent.end(sending.await) }.instrument(Span::current());
     pipeline.hold(
-        GatedEffect::Cast(target, Box::pin(sending)),
+        GatedOutput::Cast(target, Box::pin(sending)),
         HeldKind::Message,
     );
 }
@@ -120,7 +120,7 @@ impl AcceptedCast {
         };
         if self.is_stalled(cell.header.id)
             && cell.mailbox().waiting() < BEYOND_MAX
-            && let Ok(token) = current::token_for_effect()
+            && let Ok(token) = current::token_for_output()
         {
             let envelope = A::from_message(message);
             cell.send_beyond(Item::message(

@@ -1,10 +1,10 @@
-//! [`Gate`]: decides when the saves of pipelined methods are written, and when their effects leave.
+//! [`Gate`]: decides when the saves of pipelined methods are written, and when their outputs leave.
 //! Pure code. The rules G1 to G10 are in `docs/internals/pipelined-saves.md`.
 //!
 //! ```text
 //!               the method returns, or waits      a write begins             the store confirms
 //!   a save:     collected ----------------> joined ------------> under way ---------> confirmed
-//!   an effect:  collected ----------------> held -----------------------------------> leaving
+//!   an output:  collected ----------------> held -----------------------------------> leaving
 //! ```
 //! A save has the whole state, so a later one replaces an earlier one that is not under way yet.
 
@@ -14,7 +14,7 @@ use std::time::Duration;
 use crate::actor::request::CallError;
 use crate::storage::SaveError;
 
-/// The number of effects in the gate from which the actor takes no further message.
+/// The number of outputs in the gate from which the actor takes no further message.
 pub(super) const HELD_MAX: usize = 16_384;
 /// The most writes under way.
 pub(super) const WRITES_MAX: usize = 64;
@@ -24,7 +24,7 @@ pub(super) const WRITE_BYTES_MAX: usize = 256 << 10;
 /// all writes at once, and the rest of the burst would wait for a whole write.
 pub(super) const WRITE_SPACING: Duration = Duration::from_millis(2);
 
-/// The saves `S` and the effects `E` of one actor, from one load of its state on.
+/// The saves `S` and the outputs `E` of one actor, from one load of its state on.
 pub(super) struct Gate<S, E> {
     /// The part of the pipelined method that runs.
     collected: Option<Collected<S, E>>,
@@ -35,9 +35,9 @@ pub(super) struct Gate<S, E> {
     /// The count of joined saves that each write covers, and its size. The oldest is first.
     under_way: VecDeque<(u64, usize)>,
     last_write_at: Duration,
-    /// Each effect with the count of saves that it waits for.
+    /// Each output with the count of saves that it waits for.
     held: VecDeque<(u64, E)>,
-    /// The released effects that the driver has not carried out yet.
+    /// The released outputs that the driver has not carried out yet.
     leaving: usize,
     health: Health,
     /// Whether each method is a transaction, which saves at its end and may be undone.
@@ -46,12 +46,12 @@ pub(super) struct Gate<S, E> {
 
 struct Collected<S, E> {
     state: Option<(S, usize)>,
-    effects: Vec<(E, HeldKind)>,
+    outputs: Vec<(E, HeldKind)>,
     /// Whether the method has waited for the gate, as before a call, since its last checkpoint.
     has_called: bool,
 }
 
-/// The kinds of effects that a gate treats differently.
+/// The kinds of outputs that a gate treats differently.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HeldKind {
     /// A cast or an item of a stream, which a later call of its method must not overtake.
@@ -70,7 +70,7 @@ enum Health {
     Broken(CallError),
 }
 
-/// Effects that must never take place, and the error for their callers.
+/// Outputs that must never take place, and the error for their callers.
 pub(super) type Dropped<E> = (Vec<E>, CallError);
 
 impl<S, E> Gate<S, E> {
@@ -93,7 +93,7 @@ impl<S, E> Gate<S, E> {
     pub(super) fn may_begin(&self, is_pipelined: bool) -> bool {
         self.failure().is_none()
             && if is_pipelined {
-                self.effects() < HELD_MAX
+                self.outputs() < HELD_MAX
             } else {
                 self.is_empty()
             }
@@ -101,7 +101,7 @@ impl<S, E> Gate<S, E> {
 
     /// Returns whether a further cast may be held (G10).
     pub(super) fn has_room(&self) -> bool {
-        self.effects() < 2 * HELD_MAX
+        self.outputs() < 2 * HELD_MAX
     }
 
     /// Returns whether all that has joined is over, for better or worse.
@@ -138,7 +138,7 @@ impl<S, E> Gate<S, E> {
     pub(super) fn begin_method(&mut self) {
         self.collected = Some(Collected {
             state: None,
-            effects: Vec::new(),
+            outputs: Vec::new(),
             has_called: false,
         });
     }
@@ -154,12 +154,12 @@ impl<S, E> Gate<S, E> {
         Ok(())
     }
 
-    /// Holds an effect (G3, G5). Of a method that has failed, only the `Err` that it returns is
+    /// Holds an output (G3, G5). Of a method that has failed, only the `Err` that it returns is
     /// held, because any other reply may rest on a save that was dropped (G8).
-    /// `is_own` is false for an effect of other code than the running method, such as a task.
+    /// `is_own` is false for an output of other code than the running method, such as a task.
     pub(super) fn hold(
         &mut self,
-        effect: E,
+        output: E,
         kind: HeldKind,
         is_own: bool,
     ) -> Result<(), Dropped<E>> {
@@ -167,14 +167,14 @@ impl<S, E> Gate<S, E> {
             Health::Sound => {}
             Health::Closed(_) if kind == HeldKind::ReturnedError => {}
             Health::Closed(error) | Health::Broken(error) => {
-                return Err((vec![effect], error.clone()));
+                return Err((vec![output], error.clone()));
             }
         }
         match &mut self.collected {
             Some(collected) if is_own || !self.has_transactions => {
-                collected.effects.push((effect, kind));
+                collected.outputs.push((output, kind));
             }
-            _ => self.held.push_back((self.joined, effect)),
+            _ => self.held.push_back((self.joined, output)),
         }
         Ok(())
     }
@@ -185,9 +185,9 @@ impl<S, E> Gate<S, E> {
         let Some(collected) = &mut self.collected else {
             return;
         };
-        let effects = collected.effects.drain(..);
+        let outputs = collected.outputs.drain(..);
         self.held
-            .extend(effects.map(|(effect, _)| (self.joined, effect)));
+            .extend(outputs.map(|(output, _)| (self.joined, output)));
         collected.has_called = false;
     }
 
@@ -197,9 +197,9 @@ impl<S, E> Gate<S, E> {
         let Some(collected) = self.collected.as_mut().filter(|_| self.has_transactions) else {
             return self.join();
         };
-        let messages = (collected.effects).extract_if(.., |(_, kind)| *kind == HeldKind::Message);
+        let messages = (collected.outputs).extract_if(.., |(_, kind)| *kind == HeldKind::Message);
         self.held
-            .extend(messages.map(|(effect, _)| (self.joined, effect)));
+            .extend(messages.map(|(output, _)| (self.joined, output)));
         collected.has_called = true;
     }
 
@@ -207,18 +207,18 @@ impl<S, E> Gate<S, E> {
         self.has_transactions
     }
 
-    /// Takes the effects of the running transaction back, except for its `Err` (G12). Also
+    /// Takes the outputs of the running transaction back, except for its `Err` (G12). Also
     /// returns whether it has made a call.
     pub(super) fn undo(&mut self) -> (Vec<E>, bool) {
         let Some(collected) = &mut self.collected else {
             return (Vec::new(), false);
         };
         let undone =
-            (collected.effects).extract_if(.., |(_, kind)| *kind != HeldKind::ReturnedError);
+            (collected.outputs).extract_if(.., |(_, kind)| *kind != HeldKind::ReturnedError);
         (undone.map(|(it, _)| it).collect(), collected.has_called)
     }
 
-    /// Lets only the saves of the running method join, because its effects wait for a further one.
+    /// Lets only the saves of the running method join, because its outputs wait for a further one.
     pub(super) fn join_saves(&mut self) {
         if let Some(state) = self.collected.as_mut().and_then(|it| it.state.take()) {
             self.unwritten = Some(state);
@@ -279,23 +279,23 @@ impl<S, E> Gate<S, E> {
         self.break_from(confirmed, CallError::NotSaved(error))
     }
 
-    /// Drops all that is left, when the driver has dropped its writes and effects (G9).
+    /// Drops all that is left, when the driver has dropped its writes and outputs (G9).
     pub(super) fn abort(&mut self, error: CallError) -> Dropped<E> {
         self.under_way.clear();
         self.leaving = 0;
         self.break_from(0, error)
     }
 
-    /// Returns the next effect whose saves are confirmed. [`left`](Self::left) must follow.
+    /// Returns the next output whose saves are confirmed. [`left`](Self::left) must follow.
     pub(super) fn poll_release(&mut self) -> Option<E> {
-        let (_, effect) = self
+        let (_, output) = self
             .held
             .pop_front_if(|(needed, _)| *needed <= self.confirmed)?;
         self.leaving += 1;
-        Some(effect)
+        Some(output)
     }
 
-    /// Notes that so many released effects were carried out.
+    /// Notes that so many released outputs were carried out.
     pub(super) fn left(&mut self, count: usize) {
         self.leaving = self.leaving.saturating_sub(count);
     }
@@ -306,16 +306,16 @@ impl<S, E> Gate<S, E> {
         }
         self.unwritten = None;
         let collected = self.take_collected();
-        let held = self.held.drain(first_dropped..).map(|(_, effect)| effect);
+        let held = self.held.drain(first_dropped..).map(|(_, output)| output);
         (held.chain(collected).collect(), error)
     }
 
     fn take_collected(&mut self) -> impl Iterator<Item = E> + use<S, E> {
         let collected = self.collected.take().into_iter();
-        collected.flat_map(|it| it.effects).map(|(it, _)| it)
+        collected.flat_map(|it| it.outputs).map(|(it, _)| it)
     }
 
-    fn effects(&self) -> usize {
-        self.held.len() + self.leaving + self.collected.as_ref().map_or(0, |it| it.effects.len())
+    fn outputs(&self) -> usize {
+        self.held.len() + self.leaving + self.collected.as_ref().map_or(0, |it| it.outputs.len())
     }
 }

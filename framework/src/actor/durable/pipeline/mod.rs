@@ -1,11 +1,11 @@
-//! Methods with `#[pipelined]`: their saves return at once, and their effects wait instead.
+//! Methods with `#[pipelined]`: their saves return at once, and their outputs wait instead.
 //!
 //! ```text
-//! gate      decides when saves are written and effects leave                      (pure)
+//! gate      decides when saves are written and outputs leave                      (pure)
 //! method    runs a pipelined method, and tells the code within it about its gate
-//! effects   replies, casts and the starts of tasks while they are held
+//! outputs   replies, casts and the starts of tasks while they are held
 //! casts     the way of a held cast into a mailbox
-//! writer    the task that writes, and carries out released effects
+//! writer    the task that writes, and carries out released outputs
 //! ```
 //! The actor, its writer and the tasks with its reply ports share the gate under one lock. No code
 //! of users runs under that lock.
@@ -13,9 +13,9 @@
 //! The rules G1 to G10 are in `docs/internals/pipelined-saves.md`.
 
 mod casts;
-mod effects;
 mod gate;
 mod method;
+mod outputs;
 #[cfg(test)]
 mod simulation;
 mod writer;
@@ -26,12 +26,12 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 pub(crate) use self::casts::{hold_cast, hold_message};
-pub(crate) use self::effects::{
-    GatedEffect, hold_as_cast, permission, permission_for_message, permission_to_send,
-};
 pub(crate) use self::gate::HeldKind;
 use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
+pub(crate) use self::outputs::{
+    GatedOutput, hold_as_cast, permission, permission_for_message, permission_to_send,
+};
 pub(crate) use self::writer::GateWriter;
 use self::writer::WriterTask;
 use crate::actor::request::CallError;
@@ -40,7 +40,7 @@ use crate::mutations::ActorMutation;
 use crate::runtime::lock::Mutex;
 use crate::storage::{SaveError, SaveGate, UnwrittenRecord};
 
-type ActorGate = Gate<UnwrittenRecord, GatedEffect>;
+type ActorGate = Gate<UnwrittenRecord, GatedOutput>;
 
 /// The gate of an actor, with the means to wait for it.
 pub(crate) struct Pipeline {
@@ -92,17 +92,17 @@ impl Pipeline {
         self.gate.lock().check()
     }
 
-    /// Waits until all writes have ended, and all effects have left or are dropped.
+    /// Waits until all writes have ended, and all outputs have left or are dropped.
     pub(crate) async fn emptied(&self) {
         self.until(Gate::is_empty).await;
     }
 
     /// See [`Gate::hold`].
-    pub(crate) fn hold(&self, effect: GatedEffect, kind: HeldKind) {
-        let held = self.gate.lock().hold(effect, kind, method::runs_in(self));
+    pub(crate) fn hold(&self, output: GatedOutput, kind: HeldKind) {
+        let held = self.gate.lock().hold(output, kind, method::runs_in(self));
         match held {
             Ok(()) => self.wake_writer(),
-            Err(dropped) => effects::fail(dropped),
+            Err(dropped) => outputs::fail(dropped),
         }
     }
 
@@ -115,10 +115,10 @@ impl Pipeline {
         Some(method::wait_until_empty(self))
     }
 
-    /// Undoes the effects of the running transaction. Returns whether it has made a call.
+    /// Undoes the outputs of the running transaction. Returns whether it has made a call.
     pub(crate) fn undo(&self, error: CallError) -> bool {
         let (undone, has_called) = self.gate.lock().undo();
-        effects::fail((undone, error));
+        outputs::fail((undone, error));
         has_called
     }
 
@@ -129,9 +129,9 @@ impl Pipeline {
         self.wake_writer();
     }
 
-    fn fail(&self, change: impl FnOnce(&mut ActorGate) -> Dropped<GatedEffect>) {
+    fn fail(&self, change: impl FnOnce(&mut ActorGate) -> Dropped<GatedOutput>) {
         let dropped = change(&mut self.gate.lock());
-        effects::fail(dropped);
+        outputs::fail(dropped);
         self.progress.notify_waiters();
     }
 

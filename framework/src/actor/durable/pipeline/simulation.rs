@@ -1,6 +1,6 @@
 //! Seeded walks of an actor around the pure gate, with writes that fail or appear late.
 //!
-//! A state is the list of the requests that have changed it. An effect carries the state that it
+//! A state is the list of the requests that have changed it. An output carries the state that it
 //! shows. Each rule has a deliberate fault, which the walks must find.
 
 use std::collections::VecDeque;
@@ -57,7 +57,7 @@ struct State {
     keys: Vec<u64>,
 }
 
-/// The number of an effect in the order of their making, and the changes that it shows.
+/// The number of an output in the order of their making, and the changes that it shows.
 type Shown = (u64, Vec<u64>);
 
 /// The next step of the pipelined method that runs.
@@ -82,9 +82,9 @@ struct Walk {
     writes: VecDeque<(u64, State)>,
     strays: Vec<(u64, State)>,
     stored: (u64, State),
-    /// The longest state that any effect has shown.
+    /// The longest state that any output has shown.
     shown: Shown,
-    /// The effects that have neither left nor failed.
+    /// The outputs that have neither left nor failed.
     open: usize,
     last_number: u64,
     overlaps: usize,
@@ -319,10 +319,10 @@ impl Walk {
     }
 
     fn release(&mut self) -> Checked {
-        while let Some(effect) = self.gate.poll_release() {
+        while let Some(output) = self.gate.poll_release() {
             self.gate.left(1);
             self.open -= 1;
-            self.show(effect)?;
+            self.show(output)?;
         }
         Ok(())
     }
@@ -345,29 +345,29 @@ impl Walk {
     }
 
     fn hold(&mut self, changes: Vec<u64>, is_returned_error: bool) {
-        let effect = (self.next_number(), changes);
+        let output = (self.next_number(), changes);
         let kind = if is_returned_error {
             HeldKind::ReturnedError
         } else {
             HeldKind::Outcome
         };
-        self.open += usize::from(self.gate.hold(effect, kind, true).is_ok());
+        self.open += usize::from(self.gate.hold(output, kind, true).is_ok());
     }
 
-    fn note_dropped(&mut self, (effects, _): &Dropped<Shown>) {
-        self.open -= effects.len();
+    fn note_dropped(&mut self, (outputs, _): &Dropped<Shown>) {
+        self.open -= outputs.len();
     }
 
     fn show_now(&mut self, changes: Vec<u64>) -> Checked {
-        // This effect has no place in the order of the held ones.
+        // This output has no place in the order of the held ones.
         self.show((self.shown.0, changes))
     }
 
     fn show(&mut self, (number, changes): Shown) -> Checked {
-        ensure(number >= self.shown.0, "an effect has overtaken another")?;
+        ensure(number >= self.shown.0, "an output has overtaken another")?;
         ensure(
             self.stored.1.changes.starts_with(&changes),
-            "an effect shows an unsaved state",
+            "an output shows an unsaved state",
         )?;
         self.shown.0 = number;
         if changes.len() > self.shown.1.len() {
@@ -396,7 +396,7 @@ impl Walk {
 }
 
 #[test]
-fn no_effect_shows_a_state_that_is_lost_and_no_request_counts_twice() {
+fn no_output_shows_a_state_that_is_lost_and_no_request_counts_twice() {
     let (mut shown, mut overlaps) = (0, 0);
     for seed in 0..SEEDS {
         let walk =

@@ -1,4 +1,4 @@
-//! [`GateWriter`]: the task that writes the saves of a gate, and carries out the released effects.
+//! [`GateWriter`]: the task that writes the saves of a gate, and carries out the released outputs.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::poll_fn;
@@ -13,7 +13,7 @@ use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tracing::{Instrument, Span};
 
 use super::Pipeline;
-use super::effects::{CastTarget, GatedEffect, Sending};
+use super::outputs::{CastTarget, GatedOutput, Sending};
 use crate::actor::durable::log_not_saved;
 use crate::actor::request::CallError;
 use crate::header::current::Current;
@@ -208,11 +208,11 @@ impl Writing {
             std::iter::from_fn(|| gate.poll_release()).collect()
         };
         let mut left = released.len();
-        for effect in released {
-            match effect {
+        for output in released {
+            match output {
                 // A panic of a hand-written encoder loses only its own reply.
-                GatedEffect::Answer(answer) => drop(panics::caught(|| answer(Ok(())))),
-                GatedEffect::Cast(to, cast) => {
+                GatedOutput::Answer(answer) => drop(panics::caught(|| answer(Ok(())))),
+                GatedOutput::Cast(to, cast) => {
                     left -= usize::from(lanes.send(to, cast, task).is_pending());
                 }
             }

@@ -82,7 +82,7 @@ impl<A: Actor> Need<A> {
     /// Checks the lease again, as the call may have waited for room.
     #[inline]
     fn envelope() -> Self {
-        match current::token_for_effect() {
+        match current::token_for_output() {
             Ok(token) => Self::Envelope(token),
             Err(_) => Self::error(CallError::LeaseExpired),
         }
@@ -184,7 +184,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
 
     #[inline]
     fn send(&mut self) -> Need<A> {
-        let Ok(token) = current::token_for_effect() else {
+        let Ok(token) = current::token_for_output() else {
             return Need::error(CallError::LeaseExpired);
         };
         if let (To::Redirected(target), None) = (&self.to.to, &self.target) {
@@ -292,7 +292,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
     }
 
     fn is_admitted(&self) -> bool {
-        match (&self.location().to, current::token_for_effect()) {
+        match (&self.location().to, current::token_for_output()) {
             (To::Local(cell), Ok(token)) => cell.admits(token, self.wait.deadline),
             _ => true,
         }

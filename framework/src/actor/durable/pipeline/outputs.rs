@@ -1,4 +1,4 @@
-//! The effects that wait in a gate: replies, casts, and the permissions of tasks to begin.
+//! The outputs that wait in a gate: replies, casts, and the permissions of tasks to begin.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::pin::Pin;
@@ -23,9 +23,9 @@ const LATE_AFTER: Duration = Duration::from_secs(4);
 /// Sends a cast at its first poll, or as soon as there is room.
 pub(crate) type Sending = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// An effect that waits for saves.
-pub(crate) enum GatedEffect {
-    /// Takes `Ok` at the release, or the reason why the effect is dropped. It never waits.
+/// An output that waits for saves.
+pub(crate) enum GatedOutput {
+    /// Takes `Ok` at the release, or the reason why the output is dropped. It never waits.
     Answer(Box<dyn FnOnce(Result<(), CallError>) + Send>),
     /// A cast, or the turn of a task, behind the earlier casts to the same actor.
     Cast(CastTarget, Sending),
@@ -41,13 +41,13 @@ impl CastTarget {
     }
 }
 
-/// Tells the callers of dropped effects.
-pub(super) fn fail((effects, error): Dropped<GatedEffect>) {
-    for effect in effects {
+/// Tells the callers of dropped outputs.
+pub(super) fn fail((outputs, error): Dropped<GatedOutput>) {
+    for output in outputs {
         // The drop of a user's value may panic, and the other callers still need their errors.
-        drop(panics::caught(|| match effect {
-            GatedEffect::Answer(answer) => answer(Err(error.clone())),
-            GatedEffect::Cast(_, sending) => drop(sending),
+        drop(panics::caught(|| match output {
+            GatedOutput::Answer(answer) => answer(Err(error.clone())),
+            GatedOutput::Cast(_, sending) => drop(sending),
         }));
     }
 }
@@ -86,7 +86,7 @@ fn permission_as(kind: HeldKind) -> impl Future<Output = Result<(), CallError>> 
     let held = running().map(|pipeline| {
         let (grant, granted) = oneshot::channel();
         pipeline.hold(
-            GatedEffect::Answer(Box::new(|result| drop(grant.send(result)))),
+            GatedOutput::Answer(Box::new(|result| drop(grant.send(result)))),
             kind,
         );
         granted
@@ -103,7 +103,7 @@ fn permission_as(kind: HeldKind) -> impl Future<Output = Result<(), CallError>> 
 pub(crate) fn hold_as_cast<A: Actor>(to: &RawRef<A>, sending: Sending) {
     if let Some(pipeline) = running() {
         pipeline.hold(
-            GatedEffect::Cast(CastTarget::of(to), sending),
+            GatedOutput::Cast(CastTarget::of(to), sending),
             HeldKind::Message,
         );
     }
