@@ -17,7 +17,6 @@ use crate::format::FormatVersion;
 use crate::id::{ProcessId, RaftGroupId, RaftId, RaftNode, StartId};
 use crate::lease::{Acceptor, ApplyTimes, Op, Outcome, Time};
 
-use super::admission;
 use super::departures::remove_silent_learners;
 use super::disk::{Damage, DataDir, DataDirOwner, Writer};
 use super::doubts::{Doubts, KnownDoubts, term_after_doubt};
@@ -35,6 +34,7 @@ use super::requests::{ProposalQueue, RecordQueue};
 use super::settings::{RaftTiming, RaftTimingError};
 use super::status::{self, ReplicaStatus, Role};
 use super::transport::{RaftTransport, RpcKind};
+use super::voter_changes;
 
 /// Reads the region's clock: the *smaller* elapsed time of `CLOCK_MONOTONIC` and
 /// `CLOCK_MONOTONIC_RAW` ([L16](crate::docs::lease_protocol)). The caller provides it, because the
@@ -211,7 +211,7 @@ impl Replica {
         tasks.spawn(erased(quietly(scrub.run())));
         tasks.spawn(erased(quietly(erasure.run())));
         tasks.spawn(erased(quietly(compaction.run())));
-        let changes = admission::finish_changes(raft.clone(), timing.election_max);
+        let changes = voter_changes::finish_changes(raft.clone(), timing.election_max);
         tasks.spawn(erased(quietly(changes)));
         let departures = remove_silent_learners(raft.clone(), Arc::clone(formats), timing);
         tasks.spawn(erased(quietly(departures)));

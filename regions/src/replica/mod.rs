@@ -4,7 +4,7 @@
 //! (openraft, with its log and snapshots in redb) is private to this module, so that it can be
 //! replaced.
 //!
-//! - `handle`, `admission`, `voters`, `status`: the replica, and its place in the Raft group.
+//! - `handle`, `voter_changes`, `voters`, `status`: the replica, and its place in the Raft group.
 //! - `departures`: the removal of learners that have left.
 //! - `requests`: the way of a request into the log.
 //! - `raft`: the log, the applied state, and calls between replicas.
@@ -31,7 +31,6 @@
 //! [`formation`](crate::formation) decides which nodes form a Raft group. A replica opens no
 //! connection; a [`RaftTransport`] carries its bytes.
 
-mod admission;
 mod departures;
 mod disk;
 mod doubts;
@@ -45,6 +44,7 @@ mod requests;
 mod settings;
 mod status;
 mod transport;
+mod voter_changes;
 mod voters;
 
 #[cfg(test)]
@@ -60,8 +60,8 @@ pub use self::settings::{RaftTiming, RaftTimingError, SNAPSHOT_EVERY};
 pub use self::status::{ReplicaStatus, Role};
 pub use self::transport::{RPC_BYTES_MAX, RaftTransport, RpcFuture, RpcKind, TransportError};
 pub use crate::id::{RaftId, RaftNode};
-pub use admission::Admission;
 pub use disk::DiskRoom;
 pub use handle::{Replica, ReplicaClock};
 pub use requests::{ENTRY_BYTES_MAX, PROPOSALS_MAX};
 pub(crate) use transport::transfer_time;
+pub use voter_changes::Admission;

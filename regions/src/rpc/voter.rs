@@ -482,7 +482,7 @@ async fn join(
         Some(id) => replica
             .admit(id, node, voters_max, ADMIT_TIMEOUT)
             .await
-            .map(|admission| match admission {
+            .map(|role| match role {
                 Admission::Voter => JoinReply::Voter,
                 Admission::Learner => JoinReply::Learner,
             }),

@@ -23,7 +23,6 @@ use tokio::sync::Notify;
 
 use self::stopping::StopState;
 pub(super) use self::stopping::interrupted;
-use super::admission::{Caller, Life, Phase};
 use super::eviction::Place;
 use super::key_spec::KeySpec;
 use super::key_store::{DueTimes, KeyStore};
@@ -32,6 +31,7 @@ use super::name::HostedName;
 use super::observed::Observed;
 use super::readers::ShardData;
 use super::shard::{KeyAddress, Opened};
+use super::start_filter::{Caller, Life, Phase};
 use crate::hosting::{AnyActorRef, START_MAX};
 use crate::persistence::KeyLocks;
 use crate::records::WallTime;
@@ -195,7 +195,7 @@ impl ShardActors {
     ///
     /// # Errors
     ///
-    /// [`StartError::LeaseExpired`] when the shard is closed, or its admission is. Other errors
+    /// [`StartError::LeaseExpired`] when the shard is closed, or its start filter is. Other errors
     /// come from the system.
     pub(super) fn start(
         self: &Arc<Self>,
@@ -216,7 +216,7 @@ impl ShardActors {
         ));
         store.set_first_slot(slot.filter(|_| !spec.has_store()));
         let mut known = self.known.lock();
-        if known.is_closed || !self.admission().is_open_for(Caller::Stopping) {
+        if known.is_closed || !self.start_filter().is_open_for(Caller::Stopping) {
             return Err(StartError::LeaseExpired);
         }
         let entry = match known.actors.entry(key.to_owned()) {
@@ -324,7 +324,7 @@ impl ShardActors {
     fn close(&self) -> Vec<Arc<dyn AnyActorRef>> {
         let mut known = self.known.lock();
         known.is_closed = true;
-        self.admission().enter(Phase::Closed);
+        self.start_filter().enter(Phase::Closed);
         let actors = known.actors.values();
         actors.map(|running| running.actor.clone()).collect()
     }

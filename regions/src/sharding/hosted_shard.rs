@@ -160,7 +160,7 @@ impl SingletonHost for HostedShard {
                 let (name, shard, keys) = (
                     self.name.name,
                     self.number,
-                    held.data().admission.blocking_keys(),
+                    held.data().start_filter.blocking_keys(),
                 );
                 tracing::debug!(name, shard, ?keys, "actors keep their shard from moving");
             }

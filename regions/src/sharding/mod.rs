@@ -1,7 +1,7 @@
 //! Keyed actors and the children of cluster supervisors: many actors under the lease of one shard.
 //!
 //! - `shard`: a singleton that runs the `actors` of many keys under one `lease`. The manager sees a
-//!   `hosted_shard`. Its `admission` admits callers while it moves.
+//!   `hosted_shard`. Its `start_filter` selects callers while it moves.
 //! - `keyed`: starts an actor when its key is asked for, or its reminder is due.
 //! - `children`: starts the actors in a saved list, and restarts them.
 //! - `key_spec`: hides an actor's type from all of these, so that they are compiled only once.
@@ -16,7 +16,6 @@
 //! - `index`: the indexes of keyed actors, as programs declare and read them.
 
 mod actors;
-mod admission;
 #[cfg_attr(not(feature = "admin"), allow(dead_code, unused_imports))]
 mod caller;
 mod children;
@@ -35,6 +34,7 @@ mod observed;
 mod readers;
 mod shard;
 mod shown_record;
+mod start_filter;
 mod store_rules;
 
 pub(crate) use self::store_rules::StoreRules;

@@ -24,8 +24,8 @@ use crate::hosting::{LeaseStore, RecordTypes, Shapes};
 use crate::persistence::ShardRecords;
 use crate::report::ActorProblem;
 
-use super::admission::StartAdmission;
 use super::shard::Refused;
+use super::start_filter::StartFilter;
 
 /// The time for which a shard reuses the result of a search, so that failing calls stay cheap.
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
@@ -35,14 +35,14 @@ const LEAVE_PAUSE: Duration = Duration::from_secs(5);
 const FAILED_STARTS_MIN: u64 = 4;
 
 /// The saved data of a shard under one lease, with the shapes that this node reads, and the
-/// shard's admission.
+/// shard's start filter.
 pub(crate) struct ShardData {
     pub(super) records: Arc<ShardRecords>,
     pub(super) readable: Shapes,
     pub(super) types: RecordTypes,
     pub(super) store: Arc<LeaseStore>,
     pub(super) lease: Lease,
-    pub(super) admission: StartAdmission,
+    pub(super) start_filter: StartFilter,
     last_search: Mutex<Option<Search>>,
     has_any_started: AtomicBool,
     failed_starts: AtomicU64,
@@ -90,7 +90,7 @@ impl ShardData {
             readable,
             types,
             store,
-            admission: StartAdmission::default(),
+            start_filter: StartFilter::default(),
             last_search: Mutex::default(),
             has_any_started: AtomicBool::new(false),
             failed_starts: AtomicU64::new(0),

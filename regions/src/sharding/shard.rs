@@ -31,11 +31,11 @@ use crate::persistence::{IndexRange, MoveOrder, ShapedBytes, ShardRecords, store
 pub(crate) use self::answers::{KeyAddress, Opened, Refused};
 pub(super) use self::held::HeldActors;
 pub(crate) use self::held::{HeldShard, ShardFactory};
-use super::admission::Caller;
 use super::children::ChildEntry;
 use super::key_action::KeyAction;
 use super::name::HostedName;
 use super::shown_record::ShownRecord;
+use super::start_filter::Caller;
 
 /// The longest key, in bytes. Every node that calls the actor remembers the key.
 pub(crate) const KEY_BYTES_MAX: usize = 1_024;
@@ -105,7 +105,7 @@ impl Shard {
         cx: &mut Context<Self>,
     ) {
         // The request does not name its caller, which may be an actor that the shard waits for.
-        if let Err(refused) = self.held.data().admission.admit(&id, Caller::Actor) {
+        if let Err(refused) = self.held.data().start_filter.check(&id, Caller::Actor) {
             return reply.send(Err(refused));
         }
         let action = |name: &str| AuditedAction::new("start-child", name).key(&*id);
@@ -346,7 +346,7 @@ impl Shard {
     }
 
     fn open_for(&mut self, caller: Caller, key: String, reply: ReplyPort<Opened>) {
-        if let Err(refused) = self.held.data().admission.admit(&key, caller) {
+        if let Err(refused) = self.held.data().start_filter.check(&key, caller) {
             return reply.send(refused.into());
         }
         let held = Arc::clone(&self.held);
@@ -359,7 +359,7 @@ impl Shard {
                     return refuse_as_busy(reply);
                 }
                 // The shard may have begun to move during the wait.
-                if !held.data().admission.is_open_for(caller) {
+                if !held.data().start_filter.is_open_for(caller) {
                     return reply.send(Opened::Moving);
                 }
             }

@@ -15,9 +15,9 @@ use tokio::time::sleep;
 use crate::backoff::Backoff;
 use crate::records::Agenda;
 use crate::report::ActorProblem;
-use crate::sharding::admission::Caller;
 use crate::sharding::courier_place::CourierPlace;
 use crate::sharding::key_store::DueTimes;
+use crate::sharding::start_filter::Caller;
 
 use super::ShardActors;
 
@@ -199,7 +199,7 @@ impl ShardActors {
     /// move has stopped are left to the next holder, unless it is given up.
     async fn until_slot(&self, place: &mut CourierPlace, has_news: bool) {
         loop {
-            while !self.admission().is_open_for(Caller::Other) {
+            while !self.start_filter().is_open_for(Caller::Other) {
                 place.park();
                 sleep(PAUSE).await;
             }

@@ -29,7 +29,7 @@ impl ShardActors {
         };
         let mut effects = MovingEffects::begin(self.system.clone(), self.lease.of_keys());
         // A shard whose move is sure to be given up need not hold its effects up for that.
-        if !may_stay || self.admission().blocking_keys().is_empty() {
+        if !may_stay || self.start_filter().blocking_keys().is_empty() {
             effects.attempts_ended(&shutdown).await;
         }
         let stopped = self.stop_all(may_stay).await;

@@ -2,9 +2,9 @@
 //!
 //! A handler that is finishing may call another key of its shard, directly or through other actors.
 //! If that call waited for the next holder, the next holder would wait for the handler. So the
-//! shard stops its actors in *rounds*, and its [admission](crate::sharding::admission) lets actors
-//! start again when a round lasts. The next round stops those. Most moves end after one short
-//! round.
+//! shard stops its actors in *rounds*, and its [start filter](crate::sharding::start_filter) lets
+//! actors start again when a round lasts. The next round stops those. Most moves end after one
+//! short round.
 //!
 //! An actor *blocks* when it has survived its kill, or has `shutdown = infinity` and has not ended
 //! within [`STOP_PATIENCE`]. Its key gets no other actor until it has ended.
@@ -22,8 +22,8 @@ use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::hosting::{KILL_AFTER, KILL_WAIT, Obstacle};
 use crate::report::ActorProblem;
-use crate::sharding::admission::{Caller, Phase, StartAdmission};
 use crate::sharding::shard::{Opened, Refused};
+use crate::sharding::start_filter::{Caller, Phase, StartFilter};
 
 use super::{Running, ShardActors};
 
@@ -138,8 +138,8 @@ impl Running {
 }
 
 impl ShardActors {
-    pub(super) fn admission(&self) -> &StartAdmission {
-        &self.data.admission
+    pub(super) fn start_filter(&self) -> &StartFilter {
+        &self.data.start_filter
     }
 
     /// Stops the actor of a key by its shutdown policy, and waits until it has ended.
@@ -202,7 +202,7 @@ impl ShardActors {
     /// An actor blocks. A shard that `may_stay` then serves its other keys again. Any other shard
     /// waits for the actors without a time limit, and is closed.
     pub(super) async fn stop_all(&self, may_stay: bool) -> Result<(), Obstacle> {
-        let must_stay = || may_stay && !self.admission().blocking_keys().is_empty();
+        let must_stay = || may_stay && !self.start_filter().blocking_keys().is_empty();
         let was_blocked = must_stay();
         for round in 0..ROUNDS.len() {
             if must_stay() || self.is_closed_now() || !self.run_round(round, may_stay).await {
@@ -211,13 +211,13 @@ impl ShardActors {
         }
         if must_stay() {
             if !was_blocked {
-                self.admission().count_given_up();
+                self.start_filter().count_given_up();
             }
-            self.admission().enter(Phase::Staying);
+            self.start_filter().enter(Phase::Staying);
             return Err(Obstacle::Resumed);
         }
         self.close();
-        if self.admission().blocking_keys().is_empty() {
+        if self.start_filter().blocking_keys().is_empty() {
             Ok(())
         } else {
             Err(Obstacle::Stuck)
@@ -226,8 +226,8 @@ impl ShardActors {
 
     /// Stops the actors that run now. Returns false if there were none.
     async fn run_round(&self, round: usize, may_stay: bool) -> bool {
-        // Before the list is taken: `start` looks at the admission under the lock of that list.
-        self.admission().enter(Phase::Holding);
+        // Before the list is taken: `start` looks at the start filter under the lock of that list.
+        self.start_filter().enter(Phase::Holding);
         let mut actors = self.known.lock().actors.clone();
         actors.retain(|_, running| !running.stop.is_stuck());
         let ends = actors.iter().map(async |(key, running)| {
@@ -250,7 +250,7 @@ impl ShardActors {
                 {
                     sleep_until(last + END_TIME).await;
                 }
-                self.admission().enter(phase);
+                self.start_filter().enter(phase);
             }
         };
         tokio::select! {
@@ -274,7 +274,8 @@ impl ShardActors {
             ending.await
         } else {
             // Otherwise an actor that always needs longer would keep its shard here for ever.
-            let patience = STOP_PATIENCE.saturating_mul(1 << self.admission().given_up().min(16));
+            let patience =
+                STOP_PATIENCE.saturating_mul(1 << self.start_filter().given_up().min(16));
             timeout(patience, ending).await.unwrap_or(false)
         };
         if !has_ended {
@@ -291,7 +292,7 @@ impl ShardActors {
             && running.actor.id() == actor
         {
             running.stop.is_blocking.store(true, Ordering::Release);
-            self.admission()
+            self.start_filter()
                 .note_blocking(key, Arc::clone(&running.life));
             let problems = &mut self.data.store.problems.table();
             problems.set(ActorProblem::Blocked, key, Some(String::new()));
@@ -302,7 +303,7 @@ impl ShardActors {
     /// closed instead.
     pub(in crate::sharding) async fn is_needed_again(&self, id: &str) -> bool {
         self.until_ended(id).await;
-        self.admission().until_needed(id).await;
+        self.start_filter().until_needed(id).await;
         !self.is_closed().await
     }
 }

@@ -21,7 +21,6 @@ use quorate::{ActorId, Restart, StartError, StoredState, System};
 use self::agenda::ActForKey;
 pub(super) use self::agenda::{AgendaDriver, expire_keys};
 use super::actors::{Running, ShardActors, StartPermit};
-use super::admission::Caller;
 use super::eviction::RunningActors;
 use super::key_action::KeyAction;
 use super::key_spec::KeySpec;
@@ -31,6 +30,7 @@ use super::limits::AgendaTurn;
 use super::name::HostedName;
 use super::readers::ShardData;
 use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, Refused, ShardFactory};
+use super::start_filter::Caller;
 use crate::hosting::{Obstacle, RecordTypes, Task};
 use crate::id::Epoch;
 use crate::persistence::{IndexFunction, stored};
@@ -195,7 +195,7 @@ impl KeyedShard {
         if self.actors.has(&key) {
             return true;
         }
-        if !self.data().admission.is_open_for(Caller::Other) {
+        if !self.data().start_filter.is_open_for(Caller::Other) {
             return false;
         }
         let is_early = |due: DueTimes| due.wake_at.is_none_or(|at| at > now);
@@ -281,7 +281,7 @@ impl KeyedShard {
         if let Some(running) = self.actors.find(key).await {
             return Ok(running.actor.release(release).await);
         }
-        if self.actors.name.is_paused || !self.data().admission.is_open_for(Caller::Other) {
+        if self.actors.name.is_paused || !self.data().start_filter.is_open_for(Caller::Other) {
             return Ok(Released::Later);
         }
         if self.checked_spec(key).is_ok_and(|it| it.has_store()) {

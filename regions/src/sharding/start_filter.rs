@@ -1,4 +1,4 @@
-//! [`StartAdmission`]: decides for which callers an actor may start while the shard moves.
+//! [`StartFilter`]: decides for which callers an actor may start while the shard moves.
 //!
 //! ```text
 //!               a round begins                later, for ever more callers
@@ -57,12 +57,12 @@ pub(super) enum Phase {
     Closed,
 }
 
-/// The admission of starts in one shard under one lease.
+/// The filter for starts in one shard under one lease.
 #[derive(Default)]
-pub(super) struct StartAdmission(Mutex<AdmissionState>);
+pub(super) struct StartFilter(Mutex<FilterState>);
 
 #[derive(Default)]
-struct AdmissionState {
+struct FilterState {
     phase: Phase,
     /// The children that were stopped for the move. A message starts the child again.
     stopped_children: HashMap<String, oneshot::Sender<()>>,
@@ -72,7 +72,7 @@ struct AdmissionState {
     given_up: u32,
 }
 
-impl StartAdmission {
+impl StartFilter {
     pub(super) fn enter(&self, phase: Phase) {
         let mut state = self.0.lock();
         if state.phase == Phase::Closed {
@@ -91,12 +91,12 @@ impl StartAdmission {
         self.0.lock().phase.is_open_for(caller)
     }
 
-    /// Admits a request for a key, and starts a child that was stopped for the move.
+    /// Lets a request for a key pass, and starts a child that was stopped for the move.
     ///
     /// # Errors
     ///
     /// [`Refused::Moving`] if the caller must ask again. Any other error ends its call.
-    pub(super) fn admit(&self, key: &str, caller: Caller) -> Result<(), Refused> {
+    pub(super) fn check(&self, key: &str, caller: Caller) -> Result<(), Refused> {
         let mut state = self.0.lock();
         if state.phase.is_open_for(caller) {
             if let Some(child) = state.stopped_children.remove(key) {
@@ -112,7 +112,7 @@ impl StartAdmission {
         }
     }
 
-    /// Waits until a request for this child is admitted, or the move is over.
+    /// Waits until a request for this child has passed, or the move is over.
     pub(super) async fn until_needed(&self, id: &str) {
         let (wake, needed) = oneshot::channel();
         {
@@ -144,7 +144,7 @@ impl StartAdmission {
         self.live_blocking().blocking.keys().cloned().collect()
     }
 
-    fn live_blocking(&self) -> MutexGuard<'_, AdmissionState> {
+    fn live_blocking(&self) -> MutexGuard<'_, FilterState> {
         let mut state = self.0.lock();
         state.blocking.retain(|_, it| !it.get().is_removed);
         state
