@@ -1,4 +1,4 @@
-//! The part of one actor in a [hold](crate::lease::hold) of its lease, and in
+//! The part of one actor in a [freeze](crate::lease::freeze) of its lease, and in
 //! [admission](crate::admission).
 
 use std::sync::Arc;
@@ -7,13 +7,13 @@ use std::task::Waker;
 
 use super::Header;
 use crate::admission::ActorAdmission;
-use crate::lease::hold::{Hold, HoldState};
+use crate::lease::freeze::{Freeze, FreezeState};
 
 impl Header {
-    /// Returns the hold of the actor's lease. If there is one, its next change wakes the actor.
+    /// Returns the freeze of the actor's lease. If there is one, its next change wakes the actor.
     #[inline]
-    pub(crate) fn poll_hold(&self, waker: &Waker) -> Option<Hold> {
-        self.hold_state()?.poll(self.id, waker)
+    pub(crate) fn poll_freeze(&self, waker: &Waker) -> Option<Freeze> {
+        self.freeze_state()?.poll(self.id, waker)
     }
 
     /// Notes at the end of a turn whether a handler, the start or the stop waits. Only the holder
@@ -22,7 +22,7 @@ impl Header {
     pub(crate) fn note_busy(&self, is_busy: bool) {
         if let Some(held) = &self.lease
             && held.is_busy.load(Ordering::Relaxed) != is_busy
-            && let Some(state) = &held.lease.hold
+            && let Some(state) = &held.lease.freeze
         {
             held.is_busy.store(is_busy, Ordering::Relaxed);
             state.count_busy(is_busy);
@@ -42,7 +42,7 @@ impl Header {
     }
 
     #[inline]
-    pub(crate) fn hold_state(&self) -> Option<&HoldState> {
-        self.lease()?.hold.as_deref()
+    pub(crate) fn freeze_state(&self) -> Option<&FreezeState> {
+        self.lease()?.freeze.as_deref()
     }
 }

@@ -21,7 +21,7 @@ use tokio::time::{Instant, Sleep, sleep_until};
 use super::policy::Shutdown;
 use super::{Header, HeaderRef};
 use crate::lease::Lease;
-use crate::lease::hold::HoldState;
+use crate::lease::freeze::FreezeState;
 use crate::metrics;
 use crate::runtime::log_limiter::log_limited;
 use crate::runtime::sync::Mutex;
@@ -91,7 +91,7 @@ impl OpenWork {
 
     /// Returns the work of a reply port. Only the actors of users that can move wait for ports.
     pub(crate) fn of_port(header: HeaderRef) -> Self {
-        match header.hold_state() {
+        match header.freeze_state() {
             Some(_) => Self::new(header, WorkKind::Port),
             None => Self {
                 header,
@@ -167,7 +167,9 @@ impl Header {
     /// Notes that the `shutdown` time begins now, unless it runs already.
     pub(crate) fn begin_shutdown_time(&self, has_hook: bool) {
         if !self.signals.has_shutdown() {
-            let given_up = self.hold_state().and_then(HoldState::last_port_given_up);
+            let given_up = self
+                .freeze_state()
+                .and_then(FreezeState::last_port_given_up);
             *self.rare().work.stop.lock() = Some(Box::new(Stop {
                 since: Instant::now(),
                 awaits_ports: given_up.is_none_or(|at| at.elapsed() > PORTS_IGNORED_FOR),
@@ -213,7 +215,7 @@ impl Header {
             }
             ready!(wait.limit.as_mut().poll(task));
         }
-        if let Some(shared) = self.hold_state().filter(|_| has_port) {
+        if let Some(shared) = self.freeze_state().filter(|_| has_port) {
             shared.note_port_given_up();
         }
         Poll::Ready(())

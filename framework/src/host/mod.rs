@@ -43,7 +43,7 @@
 //! ChildSpec, Spec      the store, name, policy, lifetime, eviction, view and watch of an actor
 //! Effect, EffectRun    the types of its saved inputs; an effect without its types
 //! HandlerError         whether its text is only for operators
-//! Lease, Validity      the end of a lease, its holds and its admission, and the work that waits
+//! Lease, Validity      the end of a lease, its freezes and its admission, and the work that waits
 //! PeerCheck            the guard and the end of a session, in `remote::SessionTerms`
 //! Redirector           held casts, early, refused and denied calls, absent actors, refs that move
 //! Saving               the system of its actor; messages and effects without types; its refusal
@@ -75,7 +75,7 @@ pub use crate::actor::start::watch::StartWatch;
 pub use crate::actor::turn::LAST_WRITE_FAILED;
 pub use crate::header::confined::{hide_keys_of, hides_keys_of};
 pub use crate::header::ref_name::RefName;
-pub use crate::lease::hold::Hold;
+pub use crate::lease::freeze::Freeze;
 pub use crate::lease::shared_log::SharedLog;
 pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
 

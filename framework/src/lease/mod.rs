@@ -6,12 +6,12 @@
 //!
 //! ```text
 //! fencing      the token on each message of a holder, and the table that rejects earlier holders
-//! hold         lets the actors of a lease come to rest, for a backup of one moment
+//! freeze       lets the actors of a lease come to rest, for a backup of one moment
 //! shared_log   few log lines for the many actors that share leases under one name
 //! ```
 
 pub(crate) mod fencing;
-pub(crate) mod hold;
+pub(crate) mod freeze;
 pub(crate) mod shared_log;
 
 use std::fmt;
@@ -77,7 +77,7 @@ pub struct Lease {
     validity: Arc<dyn Validity>,
     /// The number of threads that run code under this lease.
     running: Arc<AtomicUsize>,
-    pub(crate) hold: Option<Arc<hold::HoldState>>,
+    pub(crate) freeze: Option<Arc<freeze::FreezeState>>,
     /// `None` for an actor that admits all calls.
     pub(crate) admission: Option<Arc<AdmissionQueue>>,
     /// `None` for an actor that writes its own log lines.
@@ -105,7 +105,7 @@ impl Lease {
             token: FencingToken::new(singleton, epoch),
             validity,
             running: Arc::default(),
-            hold: Some(Arc::default()),
+            freeze: Some(Arc::default()),
             admission: None,
             log: None,
         }

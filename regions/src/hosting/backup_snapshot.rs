@@ -27,7 +27,7 @@ pub(crate) struct BackupSnapshot {
     room: Arc<Semaphore>,
     kept: Mutex<Result<KeptValues, String>>,
     /// Whether saves of records wait (B4).
-    holds_saves: watch::Sender<bool>,
+    freezes_saves: watch::Sender<bool>,
 }
 
 #[derive(Default)]
@@ -51,8 +51,8 @@ struct KeptActor {
 pub(crate) struct BackupSnapshots(Mutex<Vec<Weak<BackupSnapshot>>>);
 
 impl BackupSnapshot {
-    pub(crate) fn hold_saves(&self, holds: bool) {
-        self.holds_saves.send_replace(holds);
+    pub(crate) fn freeze_saves(&self, is_frozen: bool) {
+        self.freezes_saves.send_replace(is_frozen);
     }
 
     /// Gives up the keys before this one, and perhaps those after it.
@@ -176,7 +176,7 @@ impl BackupSnapshots {
             passed,
             room,
             kept: Mutex::new(Ok(KeptValues::default())),
-            holds_saves: watch::Sender::default(),
+            freezes_saves: watch::Sender::default(),
         });
         self.list().push(Arc::downgrade(&snapshot));
         snapshot
@@ -208,7 +208,7 @@ impl BackupSnapshots {
     fn watches(&self) -> Vec<watch::Receiver<bool>> {
         self.open()
             .iter()
-            .map(|it| it.holds_saves.subscribe())
+            .map(|it| it.freezes_saves.subscribe())
             .collect()
     }
 

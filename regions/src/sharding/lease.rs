@@ -41,7 +41,7 @@ impl ShardLease {
     /// Returns the lease for the shard's own actor, which must answer operators under any load.
     pub(super) fn of_shard(&self) -> Lease {
         let lease = self.lease.shared(&self.log, None);
-        lease.never_held().with_admission(None)
+        lease.never_frozen().with_admission(None)
     }
 
     /// Returns the lease by which the actors of all keys are held.

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering::SeqCst;
 
 use quorate::StreamError::Interrupted;
-use quorate::host::Hold;
+use quorate::host::Freeze;
 use quorate::prelude::*;
 use tokio::join;
 use tokio::time::{Instant, sleep};
@@ -100,10 +100,10 @@ fn the_pause_of_an_exact_backup_holds_the_open_work_of_a_stopping_actor() {
     near_and_far(async |world| {
         let pause = async {
             sleep(SECOND).await;
-            world.room_lease.set_hold(Some(Hold::AllWork));
+            world.room_lease.set_freeze(Some(Freeze::AllWork));
             sleep(2 * SECOND).await;
             assert_eq!(world.outside.paid.load(SeqCst), 0);
-            world.room_lease.set_hold(None);
+            world.room_lease.set_freeze(None);
         };
         assert_eq!(join!(world.room.pay(2), stop_soon(&world), pause).0, Ok(2));
     });

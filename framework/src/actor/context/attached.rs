@@ -229,7 +229,7 @@ impl<A: Actor> Feed<A> {
             Ok(()) | Err(NoRoom::Gone) => None,
         };
         let ext = Some(PoolBox::new(MessageExt {
-            // With the actor's own token, a hold would take the message for work that has begun.
+            // With the actor's own token, a freeze would take the message for work that has begun.
             token: FencingToken::NONE,
             stamp: self.cell.stamp(),
             incarnation: 0,

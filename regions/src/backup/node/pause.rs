@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{Hold, erased};
+use quorate::host::{Freeze, erased};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -108,16 +108,16 @@ impl NodeBackups {
 impl Pause {
     async fn follow(mut self, steps: &mut mpsc::Receiver<StepRequest>) {
         // A handler may wait for the effect of a cast, and a chain of casts may never end.
-        let mut drains = [Hold::NewWork, Hold::NewWorkAndCasts];
+        let mut drains = [Freeze::NewWork, Freeze::NewWorkAndCasts];
         while let Some((step, done)) = steps.recv().await {
             let busy = match step {
                 PauseStep::Drain => {
-                    let hold = drains[0];
+                    let freeze = drains[0];
                     drains.reverse();
-                    self.rest(hold, self.limit / 3, false).await
+                    self.rest(freeze, self.limit / 3, false).await
                 }
-                PauseStep::Hold => self.rest(Hold::AllWork, self.limit / 6, false).await,
-                PauseStep::Mark => self.rest(Hold::AllWork, self.limit / 6, true).await,
+                PauseStep::Hold => self.rest(Freeze::AllWork, self.limit / 6, false).await,
+                PauseStep::Mark => self.rest(Freeze::AllWork, self.limit / 6, true).await,
                 PauseStep::Resume => return drop(done.send(self.keep_snapshots().map(|()| None))),
             };
             drop(done.send(Ok(busy)));
@@ -125,11 +125,11 @@ impl Pause {
     }
 
     /// Waits until each part has been at rest once, and perhaps marks its snapshot then.
-    async fn rest(&mut self, hold: Hold, patience: Duration, marks: bool) -> BusyActor {
+    async fn rest(&mut self, freeze: Freeze, patience: Duration, marks: bool) -> BusyActor {
         let (deadline, mut busy) = (Instant::now() + patience, Vec::from_iter(&mut self.parts));
         for it in &mut busy {
             it.snapshot = None;
-            it.data.lease.set_hold(Some(hold));
+            it.data.lease.set_freeze(Some(freeze));
         }
         loop {
             busy.retain_mut(|it| !(it.is_at_rest() && (!marks || it.mark(&self.room))));
@@ -159,7 +159,7 @@ impl Pause {
                 .take()
                 .filter(|_| data.state.cell.is_valid())
                 .ok_or(BackupError::NotHeld)?;
-            snapshot.hold_saves(false);
+            snapshot.freeze_saves(false);
             snapshots.push((
                 part.clone(),
                 MarkedSnapshot {
@@ -197,7 +197,7 @@ impl PausedPart {
     /// Marks the snapshot. Returns false if a `#[stopped]` hook may have begun just before.
     fn mark(&mut self, room: &Arc<Semaphore>) -> bool {
         let snapshot = self.data.store.mark_snapshot(Arc::clone(room));
-        snapshot.hold_saves(true);
+        snapshot.freeze_saves(true);
         self.snapshot = self.is_at_rest().then_some(snapshot);
         self.snapshot.is_some()
     }
@@ -206,7 +206,7 @@ impl PausedPart {
 impl Drop for Pause {
     fn drop(&mut self) {
         for it in &self.parts {
-            it.data.lease.set_hold(None);
+            it.data.lease.set_freeze(None);
         }
     }
 }

@@ -22,7 +22,7 @@ use crate::header::exit::ExitReason;
 use crate::header::open_work::WorkKind;
 use crate::header::signals::Signal;
 use crate::lease::fencing::FencingToken;
-use crate::lease::hold::Hold;
+use crate::lease::freeze::Freeze;
 use crate::metrics;
 use crate::runtime::mailbox::{Mailbox, MessageNode};
 
@@ -34,17 +34,19 @@ pub(super) enum Leave<A: Actor> {
 }
 
 impl<A: Actor> Runner<'_, A> {
-    /// Returns whether there is a hold, during which the loop may take only one item.
+    /// Returns whether there is a freeze, during which the loop may take only one item.
     #[inline(always)]
-    pub(super) fn check_hold(
+    pub(super) fn check_freeze(
         &self,
         turn: &mut Turn<'_, A>,
         inbox: &mut Inbox<A>,
         task: &mut Context<'_>,
     ) -> Result<bool, Leave<A>> {
-        match self.header.poll_hold(task.waker()) {
+        match self.header.poll_freeze(task.waker()) {
             None => Ok(false),
-            Some(hold) if has_work_in_hold(hold, self, &mut turn.state.get().cx, inbox, task) => {
+            Some(freeze)
+                if has_work_in_freeze(freeze, self, &mut turn.state.get().cx, inbox, task) =>
+            {
                 Ok(true)
             }
             Some(_) => Err(Leave::Wait),
@@ -257,11 +259,11 @@ pub(super) fn check_left_work<A: Actor>(
     Ok(())
 }
 
-/// Returns whether the loop may take its next step during a hold. A message that may be handled
+/// Returns whether the loop may take its next step during a freeze. A message that may be handled
 /// becomes the next one.
 #[cold]
-fn has_work_in_hold<A: Actor>(
-    hold: Hold,
+fn has_work_in_freeze<A: Actor>(
+    freeze: Freeze,
     runner: &Runner<'_, A>,
     cx: &mut ActorContext<A>,
     inbox: &mut Inbox<A>,
@@ -273,22 +275,23 @@ fn has_work_in_hold<A: Actor>(
         .end_signal()
         .is_some_and(|it| !runner.waits_for_work(it, cx, task));
     let finishes = cx.goes_on() || cx.has_exit() || stops;
-    if finishes || hold == Hold::AllWork {
+    if finishes || freeze == Freeze::AllWork {
         return finishes;
     }
     let is_leased = |item: &Item<A>| matches!(item, Item::Message { ext: Some(ext), .. } if ext.token != FencingToken::NONE);
     let is_awaited = |item: &mut Item<A>| match item {
-        Item::Message { envelope, .. } => hold == Hold::NewWork || A::port(envelope).is_call(),
+        Item::Message { envelope, .. } => freeze == Freeze::NewWork || A::port(envelope).is_call(),
         _ => false,
     };
     // The successor of an actor must not overtake the news of its end.
     let is_end = |item: &Item<A>| !matches!(item, Item::Message { .. });
-    // A mailbox that is full of held messages would keep the others out.
+    // A mailbox that is full of frozen messages would keep the others out.
     let has_work = cx.has_asked()
         || mailbox.bring_forward(inbox, is_leased, is_awaited, is_end)
         || !mailbox.has_room();
     if !has_work {
-        // No call can overtake the held messages, because an actor with a lease never runs inline.
+        // No call can overtake the frozen messages, because an actor with a lease never runs
+        // inline.
         mailbox.wait_for_message();
     }
     has_work

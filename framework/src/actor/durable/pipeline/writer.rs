@@ -47,10 +47,10 @@ impl GateWriter {
         has_transactions: bool,
     ) -> Self {
         let pipeline = Arc::new(Pipeline::new(has_transactions));
-        if let Some(hold) = header.hold_state() {
+        if let Some(freeze) = header.freeze_state() {
             let own = Arc::downgrade(&pipeline);
             let is_empty = move || own.upgrade().is_none_or(|it| it.gate.lock().is_empty());
-            hold.set_gate(header.id, Some(Box::new(is_empty)));
+            freeze.set_gate(header.id, Some(Box::new(is_empty)));
         }
         let writing = Arc::new(Writing {
             pipeline: Arc::clone(&pipeline),

@@ -1,7 +1,7 @@
-//! Holds back the work of all actors under one lease, until none is in the middle of a handler.
+//! Freezes the work of all actors under one lease, until none is in the middle of a handler.
 //!
-//! An actor looks at the hold in each turn, and after each handler that has waited. At the end of
-//! a turn it notes whether it is busy. So an actor pays one load a turn while there is no hold.
+//! An actor looks at the freeze in each turn, and after each handler that has waited. At the end of
+//! a turn it notes whether it is busy. So an actor pays one load a turn while there is no freeze.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -12,9 +12,9 @@ use crate::id::ActorId;
 use crate::runtime::lock::Mutex;
 use tokio::time::Instant;
 
-/// The work that waits. The end of an actor is never held, but its open work is.
+/// The work that waits. The end of an actor is never frozen, but its open work is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hold {
+pub enum Freeze {
     /// Timers, and messages of senders without a lease. Other messages overtake those, because a
     /// running handler may wait for them.
     NewWork,
@@ -28,12 +28,12 @@ pub enum Hold {
 /// Returns whether the gate of a pipelined actor is empty.
 type GateCheck = Box<dyn Fn() -> bool + Send + Sync>;
 
-/// The hold of one lease, and the work that is still under way.
+/// The freeze of one lease, and the work that is still under way.
 #[derive(Default)]
-pub(crate) struct HoldState {
+pub(crate) struct FreezeState {
     /// Spares the lock. The fences of [`Lease::is_running_code`] order it: a turn that this method
-    /// has missed sees the hold.
-    is_held: AtomicBool,
+    /// has missed sees the freeze.
+    is_frozen: AtomicBool,
     /// The number of actors whose handler, start or stop waits.
     busy: AtomicUsize,
     /// Whether a planned move has begun. The lock of each kind of effect orders it: an attempt
@@ -44,7 +44,7 @@ pub(crate) struct HoldState {
 
 #[derive(Default)]
 struct WaitingActors {
-    hold: Option<Hold>,
+    freeze: Option<Freeze>,
     wakers: BTreeMap<ActorId, Waker>,
     gates: BTreeMap<ActorId, GateCheck>,
     /// The last time at which a stopping actor has waited for a reply port in vain.
@@ -53,21 +53,23 @@ struct WaitingActors {
 
 #[doc(hidden)]
 impl Lease {
-    /// Begins, changes or ends the hold of all actors with this lease.
-    pub fn set_hold(&self, hold: Option<Hold>) {
-        let Some(state) = &self.hold else { return };
+    /// Begins, changes or ends the freeze of all actors with this lease.
+    pub fn set_freeze(&self, freeze: Option<Freeze>) {
+        let Some(state) = &self.freeze else { return };
         let mut actors = state.actors.lock();
-        actors.hold = hold;
-        state.is_held.store(hold.is_some(), Ordering::Relaxed);
+        actors.freeze = freeze;
+        state.is_frozen.store(freeze.is_some(), Ordering::Relaxed);
         let wakers = std::mem::take(&mut actors.wakers);
         drop(actors);
         wakers.into_values().for_each(Waker::wake);
     }
 
     /// Returns whether no actor is in a handler or a hook, and all gates are empty. Under
-    /// [`Hold::AllWork`], only a stop changes that again.
+    /// [`Freeze::AllWork`], only a stop changes that again.
     pub fn is_at_rest(&self) -> bool {
-        let Some(state) = &self.hold else { return true };
+        let Some(state) = &self.freeze else {
+            return true;
+        };
         // In this order, because work passes from a turn to a waiting handler, and then to a gate.
         !self.is_running_code()
             && state.busy.load(Ordering::Acquire) == 0
@@ -79,40 +81,43 @@ impl Lease {
                 .all(|is_empty| is_empty())
     }
 
-    /// Returns this lease for an actor that works during a hold.
+    /// Returns this lease for an actor that works during a freeze.
     #[must_use]
-    pub fn never_held(self) -> Self {
-        Self { hold: None, ..self }
+    pub fn never_frozen(self) -> Self {
+        Self {
+            freeze: None,
+            ..self
+        }
     }
 }
 
 impl Lease {
     pub(crate) fn set_moving(&self, is_moving: bool) {
-        if let Some(state) = &self.hold {
+        if let Some(state) = &self.freeze {
             state.is_moving.store(is_moving, Ordering::Relaxed);
         }
     }
 
     pub(crate) fn is_moving(&self) -> bool {
-        (self.hold.as_ref()).is_some_and(|it| it.is_moving.load(Ordering::Relaxed))
+        (self.freeze.as_ref()).is_some_and(|it| it.is_moving.load(Ordering::Relaxed))
     }
 }
 
-impl HoldState {
-    /// Returns the hold. If there is one, its next change wakes the actor.
+impl FreezeState {
+    /// Returns the freeze. If there is one, its next change wakes the actor.
     #[inline]
-    pub(crate) fn poll(&self, actor: ActorId, waker: &Waker) -> Option<Hold> {
-        self.is_held
+    pub(crate) fn poll(&self, actor: ActorId, waker: &Waker) -> Option<Freeze> {
+        self.is_frozen
             .load(Ordering::Relaxed)
             .then(|| self.register(actor, waker))?
     }
 
     #[cold]
-    fn register(&self, actor: ActorId, waker: &Waker) -> Option<Hold> {
+    fn register(&self, actor: ActorId, waker: &Waker) -> Option<Freeze> {
         let mut actors = self.actors.lock();
-        let hold = actors.hold?;
+        let freeze = actors.freeze?;
         actors.wakers.entry(actor).or_insert_with(|| waker.clone());
-        Some(hold)
+        Some(freeze)
     }
 
     /// Counts an actor in or out. The release pairs with the load in [`Lease::is_at_rest`], which
