@@ -20,7 +20,7 @@ use crate::mutations::Mutation;
 use crate::report::ActorProblem;
 
 /// The longest time for which a change of the hold waits for saves, and lets later ones wait.
-const TURN_TIMEOUT: Duration = Duration::from_secs(5);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The restore that holds a shard or a singleton. Its postcard is stored, so fields must stay.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,9 +49,9 @@ pub(crate) struct LeaseHold {
     form: &'static HoldForm,
     saved: Mutex<Option<SavedHold>>,
     /// Shared by the loads and saves of the state, and exclusive while the hold changes.
-    state_turn: Arc<RwLock<()>>,
+    state_lock: Arc<RwLock<()>>,
     /// The same for the writes of a restore, so that none of them outlasts its hold (B16).
-    restore_turn: RwLock<()>,
+    restore_lock: RwLock<()>,
     clock: ClusterTime,
     problems: Arc<LeaseProblems>,
 }
@@ -76,18 +76,18 @@ impl LeaseHold {
             actors: RestoreHold::default(),
             form,
             saved: Mutex::default(),
-            state_turn: Arc::default(),
-            restore_turn: RwLock::default(),
+            state_lock: Arc::default(),
+            restore_lock: RwLock::default(),
             clock,
             problems,
         }
     }
 
     /// Keeps the hold as it is during a load or a save.
-    pub(super) async fn state_turn(&self) -> OwnedRwLockReadGuard<()> {
-        match Arc::clone(&self.state_turn).try_read_owned() {
-            Ok(turn) => turn,
-            Err(_) => Box::pin(Arc::clone(&self.state_turn).read_owned()).await,
+    pub(super) async fn lock_state(&self) -> OwnedRwLockReadGuard<()> {
+        match Arc::clone(&self.state_lock).try_read_owned() {
+            Ok(guard) => guard,
+            Err(_) => Box::pin(Arc::clone(&self.state_lock).read_owned()).await,
         }
     }
 
@@ -148,8 +148,8 @@ impl LeaseStore {
             // A new holder may not have loaded its state yet.
             self.change_hold(|it| it).await?;
         }
-        let turn = self.hold.restore_turn.read().await;
-        Ok((is_own() || Mutation::RestoresWithoutHold.is_planted()).then_some(turn))
+        let guard = self.hold.restore_lock.read().await;
+        Ok((is_own() || Mutation::RestoresWithoutHold.is_planted()).then_some(guard))
     }
 
     /// Saves the hold that `decide` makes of the present one, while the actors go on. Returns the
@@ -160,10 +160,10 @@ impl LeaseStore {
     ) -> Result<[Option<SavedHold>; 2], SaveError> {
         let hold = &self.hold;
         let busy = |_| SaveError::Failed("its earlier saves do not end".to_owned());
-        let restore_turn = timeout(TURN_TIMEOUT, hold.restore_turn.write()).await;
-        let _restore_turn = restore_turn.map_err(busy)?;
-        let state_turn = timeout(TURN_TIMEOUT, hold.state_turn.write()).await;
-        let _state_turn = state_turn.map_err(busy)?;
+        let restore_lock = timeout(LOCK_TIMEOUT, hold.restore_lock.write()).await;
+        let _restore_lock = restore_lock.map_err(busy)?;
+        let state_lock = timeout(LOCK_TIMEOUT, hold.state_lock.write()).await;
+        let _state_lock = state_lock.map_err(busy)?;
         // The load settles a change that an earlier request has left in doubt (L31).
         let state = hold.note_load(self.load_whole().await?);
         let before = *hold.saved.lock();

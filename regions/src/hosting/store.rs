@@ -145,9 +145,9 @@ impl StateStore for LeaseStore {
         let (loaded, hold) = (self.load_whole(), Arc::clone(&self.hold));
         let (problems, rows) = (Arc::clone(&self.problems), self.rows.clone());
         Box::pin(async move {
-            let turn = hold.state_turn().await;
+            let guard = hold.lock_state().await;
             let state = hold.note_load(loaded.await?);
-            drop(turn);
+            drop(guard);
             problems.note_singleton(state.as_ref());
             if let Some(rows) = rows {
                 rows.note_load(state.as_ref()).await;
@@ -168,10 +168,10 @@ impl StateStore for LeaseStore {
         let confirm = self.rows.clone().map(|it| it.begin_save(state.as_ref()));
         let (send, hold) = (Arc::clone(&self.send), Arc::clone(&self.hold));
         Box::pin(async move {
-            let turn = hold.state_turn().await;
+            let guard = hold.lock_state().await;
             send(StoreRequest::Save(hold.add_to(state)?, done)).await;
             Ok(Box::pin(async {
-                let _turn = turn;
+                let _guard = guard;
                 answer.await.unwrap_or(Err(SaveError::InDoubt))?;
                 if let Some(confirm) = confirm {
                     confirm();

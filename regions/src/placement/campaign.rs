@@ -24,7 +24,7 @@ use crate::id::{Epoch, ProcessId, RegionName, ResourceId};
 use crate::lease::{PROBED_MAX, ProbeResult, RegionSet, Time, Timing};
 
 use super::pace::Pace;
-use super::rank::Turn;
+use super::rank::AttemptSlot;
 use super::watched_resource::WatchedResource;
 
 /// Watches the resources that this node does not hold.
@@ -59,16 +59,16 @@ pub(crate) enum CampaignCommand {
 
 /// Decides how long this node waits before it tries, so that nodes with a better rank go first.
 pub(crate) trait RankDelay {
-    /// Returns the turn of this node, or `None` if it may not run the resource or does not know
+    /// Returns the slot of this node, or `None` if it may not run the resource or does not know
     /// that yet.
     ///
     /// The previous holder is not counted among the better nodes. It has probably failed, though
     /// its membership may not have expired yet.
-    fn delay(&self, resource: &ResourceId, last_holder: Option<ProcessId>) -> Option<Turn>;
+    fn delay(&self, resource: &ResourceId, last_holder: Option<ProcessId>) -> Option<AttemptSlot>;
 }
 
-impl<F: Fn(&ResourceId, Option<ProcessId>) -> Option<Turn>> RankDelay for F {
-    fn delay(&self, resource: &ResourceId, last_holder: Option<ProcessId>) -> Option<Turn> {
+impl<F: Fn(&ResourceId, Option<ProcessId>) -> Option<AttemptSlot>> RankDelay for F {
+    fn delay(&self, resource: &ResourceId, last_holder: Option<ProcessId>) -> Option<AttemptSlot> {
         self(resource, last_holder)
     }
 }

@@ -17,5 +17,5 @@ mod watched_resource;
 pub(crate) use campaign::{Campaign, CampaignCommand, RankDelay};
 pub(crate) use members::{MemberTables, TablesSummary, address};
 pub use rank::{EligibleNode, rank, rank_delay};
-pub(crate) use rank::{affinity, turn};
+pub(crate) use rank::{affinity, slot};
 pub(crate) use shares::{Share, even_out};

@@ -47,7 +47,7 @@ pub fn rank(resource: &ResourceId, homes: &[RegionName], nodes: &[EligibleNode])
 
 /// When a node tries to win a free resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Turn {
+pub(crate) struct AttemptSlot {
     /// How long it waits.
     pub(crate) delay: Duration,
     /// The number of nodes that go first. It waits for an attempt of each as well.
@@ -65,7 +65,7 @@ pub fn rank_delay(
     timing: &Timing,
     jitter: u64,
 ) -> Option<Duration> {
-    turn(resource, homes, nodes, own, last_holder, timing, jitter).map(|turn| turn.delay)
+    slot(resource, homes, nodes, own, last_holder, timing, jitter).map(|slot| slot.delay)
 }
 
 /// Returns when the process `own` tries, or `None` if it may not run `resource`. `last_holder` is
@@ -77,7 +77,7 @@ pub fn rank_delay(
 ///
 /// While a node of a preferred region is alive, nodes of later regions wait for one probe interval
 /// more. In that time the preferred node notices that the singleton is free.
-pub(crate) fn turn(
+pub(crate) fn slot(
     resource: &ResourceId,
     homes: &[RegionName],
     nodes: &[EligibleNode],
@@ -85,7 +85,7 @@ pub(crate) fn turn(
     last_holder: Option<ProcessId>,
     timing: &Timing,
     jitter: u64,
-) -> Option<Turn> {
+) -> Option<AttemptSlot> {
     let position = rank(resource, homes, nodes)
         .into_iter()
         .filter(|process| *process == own || Some(*process) != last_holder)
@@ -93,7 +93,7 @@ pub(crate) fn turn(
     let better = u32::try_from(position).unwrap_or(u32::MAX);
     if better == 0 {
         let delay = Duration::ZERO;
-        return Some(Turn { delay, better });
+        return Some(AttemptSlot { delay, better });
     }
     let region = &nodes.iter().find(|node| node.process == own)?.region;
     let preferred = homes.split(|home| home == region);
@@ -109,7 +109,7 @@ pub(crate) fn turn(
     let unit = timing.retry_interval() / 4;
     let jitter = unit.mul_f64((jitter >> 11) as f64 / (1u64 << 54) as f64);
     let delay = unit * better.min(2) + jitter + probe;
-    Some(Turn { delay, better })
+    Some(AttemptSlot { delay, better })
 }
 
 /// Returns the rendezvous score of `node` for `resource`. A higher score is a better rank.

@@ -6,7 +6,7 @@ use crate::id::{Epoch, ProcessId, RegionName};
 use crate::lease::{ProbeResult, Time, Timing};
 
 use super::pace::Pace;
-use super::rank::Turn;
+use super::rank::AttemptSlot;
 
 /// How long after the predicted expiry a region is asked again. The clocks of two hosts differ
 /// slightly.
@@ -173,7 +173,7 @@ impl WatchedResource {
             return true;
         }
         // Regions that have not answered yet may be free. Only if that is not enough, another node
-        // holds the resource. Otherwise a part of the answers would take this node's turn away.
+        // holds the resource. Otherwise a part of the answers would take this node's slot away.
         let is_held = waits.iter().filter(|wait| !wait.is_zero()).count() + quorum > voters;
         if is_held {
             (self.free_since, self.try_at, self.follows) = (None, None, None);
@@ -184,12 +184,12 @@ impl WatchedResource {
         true
     }
 
-    /// Plans the attempt for a free resource by this node's `turn`.
+    /// Plans the attempt for a free resource by this node's `slot`.
     pub(super) fn plan_attempt(
         &mut self,
         now: Time,
         (timing, pace): (&Timing, &Pace),
-        turn: impl FnOnce(Option<ProcessId>) -> Option<Turn>,
+        slot: impl FnOnce(Option<ProcessId>) -> Option<AttemptSlot>,
     ) {
         let Some(free_since) = self.free_since.filter(|_| !self.busy) else {
             return;
@@ -198,7 +198,7 @@ impl WatchedResource {
             self.try_at.get_or_insert(now);
             return;
         }
-        // A turn that is planned again keeps its start. Otherwise ranks that change often would
+        // A slot that is planned again keeps its start. Otherwise ranks that change often would
         // put the attempt off for ever.
         let start = if self.try_at.is_some() {
             free_since
@@ -206,11 +206,11 @@ impl WatchedResource {
             now
         };
         self.free_since = Some(start);
-        self.try_at = turn(self.last_holder).map(|turn| {
-            self.better = turn.better;
+        self.try_at = slot(self.last_holder).map(|slot| {
+            self.better = slot.better;
             // Each node with a better rank needs the time of an attempt to win.
-            let attempts = (pace.attempt_time() * turn.better).min(timing.term);
-            start.max(self.yields_until).after(turn.delay + attempts)
+            let attempts = (pace.attempt_time() * slot.better).min(timing.term);
+            start.max(self.yields_until).after(slot.delay + attempts)
         });
     }
 

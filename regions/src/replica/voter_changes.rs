@@ -125,10 +125,10 @@ impl Replica {
             VoterChange::NoVacancy | VoterChange::Replace(_) => {}
         }
         if !status.borrow().learners.contains_key(&id) {
-            let turn = self.inner.adding.lock().await;
+            let guard = self.inner.adding.lock().await;
             let added = raft.add_learner(id, node.clone(), false).await;
             added.map_err(change_error)?;
-            drop(turn);
+            drop(guard);
             self.caught_up(id).await?;
         }
         if matches!(decide()?.0, VoterChange::Replace(_)) {

@@ -271,19 +271,19 @@ impl History {
     }
 
     /// Returns the moves of a name, or of all names, newest first. If there are too many, the names
-    /// take turns, so that the shards of one name do not hide the move of another.
+    /// alternate, so that the shards of one name do not hide the move of another.
     pub(crate) fn moves(&self, now: Time, name: Option<&str>) -> Vec<Move> {
         let is_asked = |known: &str| name.is_none_or(|name| has_name(known, name));
-        let mut turns = Vec::new();
+        let mut ranked = Vec::new();
         for (known, moves) in &self.moves {
             // A singleton that is named like a shard is asked for by its whole name.
             let moves = moves.iter().rev();
             let moves =
                 moves.filter(|it| is_asked(known) || is_asked(&it.moved.resource.to_string()));
-            turns.extend(moves.enumerate());
+            ranked.extend(moves.enumerate());
         }
-        turns.sort_by_key(|(turn, known)| (*turn, now.since(known.at)));
-        let mut moves: Vec<_> = turns
+        ranked.sort_by_key(|(rank, known)| (*rank, now.since(known.at)));
+        let mut moves: Vec<_> = ranked
             .into_iter()
             .take(MOVES_MAX)
             .map(|(_, known)| Move {

@@ -4,7 +4,7 @@
 //! - `heard_clock`: the voter's answer about the clocks of other nodes.
 //! - `own_disk`: the problems of this node's disk, and the actor that tells them.
 //! - `remote_region`: sends requests to the leader of a region. `exchange` has their kinds.
-//! - `search_turn`: chooses the request that looks for that leader.
+//! - `search_lock`: chooses the request that looks for that leader.
 //! - `all_regions`: requests that go to all regions at once.
 //! - `region_book`: the regions that this node knows, each with a discovery and a `RemoteRegion`.
 //! - `transport`: carries the Raft messages of a region's replicas.
@@ -19,7 +19,7 @@ mod own_disk;
 mod region_book;
 mod remote_actors;
 mod remote_region;
-mod search_turn;
+mod search_lock;
 mod sessions;
 mod transport;
 mod voter;

@@ -32,7 +32,7 @@ use crate::replica::transfer_time;
 
 use super::exchange::Exchange;
 use super::remote_actors::RemoteActors;
-use super::search_turn::SearchTurn;
+use super::search_lock::SearchLock;
 use super::sessions::ReachError;
 use super::voter::{LeaseReply, Voter};
 
@@ -71,7 +71,7 @@ pub(crate) struct RemoteRegion {
     actors: Arc<RemoteActors<Voter>>,
     /// The address of the voter that answered last.
     leader: Mutex<Option<HostPort>>,
-    search: SearchTurn,
+    search: SearchLock,
     /// Nodes that did not answer when they were asked last. They are asked after the others.
     silent: Mutex<BTreeSet<HostPort>>,
     /// When the region answered last, or when this value was created.
@@ -112,7 +112,7 @@ impl RemoteRegion {
             contacts,
             actors,
             leader: Mutex::new(None),
-            search: SearchTurn::default(),
+            search: SearchLock::default(),
             silent: Mutex::default(),
             heard_at: Mutex::new(Instant::now()),
             round_trip: Mutex::default(),
@@ -245,7 +245,7 @@ impl RemoteRegion {
         let (mut backoff, is_urgent) = (BACKOFF, requests.is_urgent());
         let mut late: BTreeMap<HostPort, VoterCall<'_, E::Answer>> = BTreeMap::new();
         loop {
-            let turn = self
+            let guard = self
                 .search
                 .take(|| is_urgent || self.leader.lock().is_some())
                 .await;
@@ -353,7 +353,7 @@ impl RemoteRegion {
                 return astray;
             }
             tokio::time::sleep(backoff.next_pause()).await;
-            drop(turn);
+            drop(guard);
         }
     }
 

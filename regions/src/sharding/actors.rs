@@ -52,7 +52,7 @@ pub(super) struct ShardActors {
     asleep: Option<Asleep>,
     known: Mutex<Known>,
     /// Held to start an actor, and to write the record of a key that has none.
-    pub(super) turns: KeyLocks,
+    pub(super) locks: KeyLocks,
     /// Notified when an outbox may have neither an actor nor a courier.
     unattended: Notify,
 }
@@ -61,7 +61,7 @@ struct Known {
     /// Set when the shard is closed: then no actor starts any more.
     is_closed: bool,
     actors: HashMap<String, Running>,
-    /// The keys whose courier runs, or waits for the turn.
+    /// The keys whose courier runs, or waits for the lock.
     couriers: HashSet<String>,
 }
 
@@ -149,7 +149,7 @@ impl ShardActors {
                 actors: HashMap::new(),
                 couriers: HashSet::new(),
             }),
-            turns: KeyLocks::default(),
+            locks: KeyLocks::default(),
             unattended: Notify::new(),
         });
         actors

@@ -3,7 +3,7 @@
 //! ```text
 //!   a recent slot --> a backlog slot
 //!         |              |      ^
-//!         +--------------+      |  its pause is over, and its turn has come
+//!         +--------------+      |  its pause is over, and it gets a slot
 //!         |  others want a slot |
 //!         v                     |
 //!       parked: the courier keeps only its key
@@ -34,7 +34,7 @@ pub(super) struct CourierSlots {
     /// For the first seconds of a courier. Senders whose messages are stuck do not stay here, so
     /// they do not delay a sender that has just ended.
     recent: Arc<Semaphore>,
-    /// For all later work, in turns.
+    /// For all later work, in rotation.
     backlog: Arc<Semaphore>,
     parked: Arc<Semaphore>,
 }

@@ -50,12 +50,12 @@ struct AgendaLimits {
 }
 
 /// The right to act for one key of an agenda. It ends when this is dropped.
-pub(super) struct AgendaTurn {
+pub(super) struct AgendaPermit {
     _key: Option<OwnedSemaphorePermit>,
     load: Option<OwnedSemaphorePermit>,
 }
 
-impl AgendaTurn {
+impl AgendaPermit {
     /// Lets the next key be loaded, while this one waits for the code of its actor.
     pub(super) fn end_load(&mut self) {
         self.load = None;
@@ -64,12 +64,12 @@ impl AgendaTurn {
 
 impl BackgroundLimits {
     /// Waits until the node may act for one more key of this name and agenda.
-    pub(super) async fn turn(&self, name: &'static str, agenda: Agenda) -> AgendaTurn {
+    pub(super) async fn permit(&self, name: &'static str, agenda: Agenda) -> AgendaPermit {
         let limits = {
             let mut agendas = self.agendas.lock();
             Arc::clone(agendas.entry((name, agenda)).or_default())
         };
-        let turn = AgendaTurn {
+        let permit = AgendaPermit {
             _key: limits.admit_key(name).await,
             load: Arc::clone(&limits.loads).acquire_owned().await.ok(),
         };
@@ -80,7 +80,7 @@ impl BackgroundLimits {
             *last
         };
         tokio::time::sleep_until(time).await;
-        turn
+        permit
     }
 
     /// Counts a woken actor, which `stop` ends. Ends the oldest one if there are too many.

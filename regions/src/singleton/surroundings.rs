@@ -321,7 +321,7 @@ impl Surroundings {
             if is_unknown || !self.can_run(resource) {
                 return None;
             }
-            placement::turn(
+            placement::slot(
                 resource,
                 homes,
                 &self.ranked,

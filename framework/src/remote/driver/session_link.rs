@@ -110,7 +110,7 @@ impl NodeLink for SessionLink {
             };
             poll_fn(|cx| {
                 let credits = &mut waiter.session.outgoing().credits;
-                credits.poll_turn(target, ticket, cx.waker())
+                credits.poll_permit(target, ticket, cx.waker())
             })
             .await;
             Box::new(waiter) as Reservation

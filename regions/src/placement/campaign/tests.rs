@@ -9,9 +9,9 @@ use crate::lease::{Drift, LiveGrant};
 struct Rank(Option<u32>);
 
 impl RankDelay for Rank {
-    fn delay(&self, _: &ResourceId, last_holder: Option<ProcessId>) -> Option<Turn> {
+    fn delay(&self, _: &ResourceId, last_holder: Option<ProcessId>) -> Option<AttemptSlot> {
         assert!(last_holder.is_none_or(|last_holder| last_holder == ProcessId(7)));
-        self.0.map(|better| Turn {
+        self.0.map(|better| AttemptSlot {
             delay: Duration::from_millis(100) * better,
             better,
         })
@@ -114,12 +114,12 @@ fn a_later_rank_lets_better_ones_go_first() {
     hear(&mut campaign, ms(6), "c", None, Some(2));
     campaign.handle_timeout(ms(205), &config());
     assert_eq!(campaign.poll_command(), None);
-    let turn = campaign.next_deadline().unwrap();
+    let slot = campaign.next_deadline().unwrap();
     assert!(
-        turn > ms(206) && turn < ms(250),
-        "{turn:?}: better nodes need time in proportion to that of the answers"
+        slot > ms(206) && slot < ms(250),
+        "{slot:?}: better nodes need time in proportion to that of the answers"
     );
-    campaign.handle_timeout(turn, &config());
+    campaign.handle_timeout(slot, &config());
     assert_eq!(
         campaign.poll_command(),
         Some(CampaignCommand::Try(billing()))
@@ -127,7 +127,7 @@ fn a_later_rank_lets_better_ones_go_first() {
 }
 
 #[test]
-fn one_region_with_a_live_grant_does_not_take_a_later_rank_its_turn() {
+fn one_region_with_a_live_grant_does_not_take_a_later_rank_its_slot() {
     for order in [["a", "b", "c"], ["b", "a", "c"], ["b", "c", "a"]] {
         let mut campaign = campaign();
         let mut now = ms(0);
@@ -412,7 +412,7 @@ fn the_last_holder_goes_first_again_when_it_has_come_back() {
     struct Next;
 
     impl RankDelay for Next {
-        fn delay(&self, resource: &ResourceId, last: Option<ProcessId>) -> Option<Turn> {
+        fn delay(&self, resource: &ResourceId, last: Option<ProcessId>) -> Option<AttemptSlot> {
             Rank(Some(last.is_none().into())).delay(resource, last)
         }
     }

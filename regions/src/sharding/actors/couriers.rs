@@ -1,7 +1,7 @@
 //! Delivers the outboxes of keys whose actors do not run (D2, D9). No actor starts for that.
 //!
-//! A courier has the turn of its key, so no other code writes the record. It drops its work as soon
-//! as another task asks for that turn, and loads the record again when it has the turn back.
+//! A courier has the lock of its key, so no other code writes the record. It drops its work as soon
+//! as another task asks for that lock, and loads the record again when it has the lock back.
 //! Its [place](crate::sharding::courier_place) bounds the outboxes that a node has in memory.
 
 use std::convert::Infallible;
@@ -106,7 +106,7 @@ impl ShardActors {
     async fn run_courier(&self, key: &str, mut place: CourierPlace) {
         let mut backoff = BACKOFF;
         loop {
-            let turn = self.turns.lock(key).await;
+            let lock = self.locks.lock(key).await;
             {
                 // Under one lock, or the end of that actor could count on this courier.
                 let mut known = self.known.lock();
@@ -117,7 +117,7 @@ impl ShardActors {
             }
             let delivered = tokio::select! {
                 biased;
-                () = turn.contended() => continue,
+                () = lock.contended() => continue,
                 delivered = self.deliver_all(key, &mut place) => delivered,
             };
             match delivered {
@@ -136,13 +136,13 @@ impl ShardActors {
                     return self.find_outboxes();
                 }
             }
-            drop(turn);
+            drop(lock);
             sleep(backoff.next_pause()).await;
         }
     }
 
     /// Runs [`deliver_unsent`] for a key, and returns its new times; `None` if the courier has lost
-    /// its place. The caller has the turn.
+    /// its place. The caller has the lock.
     async fn deliver_all(
         &self,
         key: &str,

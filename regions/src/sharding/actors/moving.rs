@@ -52,7 +52,7 @@ impl ShardActors {
         if !self.has_courier(key) || self.has(key) {
             return Ok(());
         }
-        let _turn = self.turns.lock(key).await;
+        let _lock = self.locks.lock(key).await;
         let record = self.data.records.load(key).await?.record;
         let store = self.outbox_store(key, &record.unwrap_or_default());
         results.save(store).await

@@ -1,6 +1,6 @@
 //! Changes the record of a key whose actor does not run, so that its outbox stays (D8).
 //!
-//! The caller of each method has the turn of the key.
+//! The caller of each method has the lock of the key.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,7 +60,7 @@ impl ShardActors {
     }
 
     /// Deletes the parts of a record whose time has passed. Returns false if the store has failed.
-    /// The caller need not have the turn of the key.
+    /// The caller need not have the lock of the key.
     pub(in crate::sharding) async fn expire(&self, key: &str) -> bool {
         if self.has(key) {
             return true;

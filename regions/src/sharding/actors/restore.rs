@@ -1,4 +1,4 @@
-//! Gives a key the record of a backup (B7, B8). The caller of each method has the turn of the key.
+//! Gives a key the record of a backup (B7, B8). The caller of each method has the lock of the key.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,7 +80,7 @@ impl ShardActors {
         }
     }
 
-    /// Returns a key whose actor is in a handler or a hook. This needs no turn.
+    /// Returns a key whose actor is in a handler or a hook. This needs no lock.
     pub(in crate::sharding) fn busy_key(&self) -> Option<String> {
         let known = self.known.lock();
         known

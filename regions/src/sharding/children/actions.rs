@@ -16,10 +16,10 @@ use super::ShardChildren;
 use super::list::Removal;
 
 impl ShardChildren {
-    /// Carries out an action. The child's own task starts it again when this releases the turn.
+    /// Carries out an action. The child's own task starts it again when this releases the lock.
     pub(super) async fn carry_out(&self, id: &str, action: KeyAction) -> Result<(), Refused> {
         self.listed().await?;
-        let _turn = self.actors.turns.lock(id).await;
+        let _lock = self.actors.locks.lock(id).await;
         let failure = self
             .children
             .lock()
@@ -51,7 +51,7 @@ impl ShardChildren {
         numbers: Vec<u64>,
     ) -> Result<usize, Refused> {
         self.listed().await?;
-        let _turn = self.actors.turns.lock(id).await;
+        let _lock = self.actors.locks.lock(id).await;
         self.check_restartable(id).await?;
         self.actors.drop_messages(id, numbers).await
     }
@@ -65,7 +65,7 @@ impl ShardChildren {
         Ok(())
     }
 
-    /// Ends a child for good, and deletes its record whatever its types. The caller has the turn.
+    /// Ends a child for good, and deletes its record whatever its types. The caller has the lock.
     async fn delete(&self, id: &str) -> Result<(), Refused> {
         self.actors.force_stop(id).await?;
         if !self.end_task(id).await? {
@@ -94,7 +94,7 @@ impl ShardChildren {
         record: Record,
         replaces: bool,
     ) -> Result<bool, SaveError> {
-        let _turn = self.actors.turns.lock(&id).await;
+        let _lock = self.actors.locks.lock(&id).await;
         // A child that is being started has no record yet.
         let stays = !replaces && self.children.lock().contains_key(&id);
         if stays || !self.actors.make_way(&id, &record, replaces).await? {

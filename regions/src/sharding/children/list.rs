@@ -76,7 +76,7 @@ impl ShardChildren {
 
     async fn adopt_all(self: &Arc<Self>) -> Result<(), SaveError> {
         let adopt = |(_, id): (_, String)| async move {
-            let _turn = self.actors.turns.lock(&id).await;
+            let _lock = self.actors.locks.lock(&id).await;
             self.adopt(&id).await.map(drop)
         };
         let mut after = None;
@@ -95,7 +95,7 @@ impl ShardChildren {
     }
 
     /// Runs a child that only the saved list knows. Returns the record of an id that has no child.
-    /// The caller has the id's turn.
+    /// The caller has the id's lock.
     pub(super) async fn adopt(
         self: &Arc<Self>,
         id: &str,
@@ -118,7 +118,7 @@ impl ShardChildren {
         arguments: ShapedBytes,
         has_record: bool,
     ) -> Result<(), SaveError> {
-        let _turn = self.actors.turns.lock(id).await;
+        let _lock = self.actors.locks.lock(id).await;
         // A courier may have changed the record since the caller has loaded it.
         let kept = if has_record {
             self.data().records.load(id).await?.record
@@ -131,8 +131,8 @@ impl ShardChildren {
     }
 
     /// As [`remove`](Self::remove), after an operator's action that could write the record back.
-    pub(super) async fn remove_in_turn(&self, id: &str, removal: Removal) -> bool {
-        let _turn = self.actors.turns.lock(id).await;
+    pub(super) async fn lock_and_remove(&self, id: &str, removal: Removal) -> bool {
+        let _lock = self.actors.locks.lock(id).await;
         self.remove(id, removal).await
     }
 
@@ -178,11 +178,11 @@ impl ShardChildren {
             }
             Ok(self.actors.outbox_store(id, &record))
         };
-        // Asking for the turn interrupts the courier of this id, which may be the one that asks.
+        // Asking for the lock interrupts the courier of this id, which may be the one that asks.
         if let Some(done) = read_mark(store().await?, query).await? {
             return Ok(Some(done));
         }
-        let _turn = self.actors.turns.lock(id).await;
+        let _lock = self.actors.locks.lock(id).await;
         Ok(release_mark(store().await?, query, false).await?)
     }
 

@@ -71,7 +71,7 @@ struct ShardChildren {
     node: String,
     spec: MakeChild,
     actors: Arc<ShardActors>,
-    /// The turn of an id without a child is held from its load until it is here, or written.
+    /// The lock of an id without a child is held from its load until it is here, or written.
     children: Mutex<BTreeMap<String, Child>>,
     next_number: AtomicU64,
     listed: watch::Receiver<ListResult>,
@@ -113,7 +113,7 @@ impl ShardChildren {
         Ok(spec)
     }
 
-    /// Begins to run a child. The caller has the turn of this id, which has no child yet.
+    /// Begins to run a child. The caller has the lock of this id, which has no child yet.
     fn keep(
         self: &Arc<Self>,
         id: &str,
@@ -154,7 +154,7 @@ impl ShardChildren {
             }
         } else if self.is_temporary(&id, &arguments) {
             // A temporary child does not move. This one has run on the last holder.
-            self.remove_in_turn(&id, Removal::WithState).await;
+            self.lock_and_remove(&id, Removal::WithState).await;
             return;
         } else {
             self.pause_after_death(&id).await;
@@ -167,10 +167,10 @@ impl ShardChildren {
                 .as_ref()
                 .map_or(Restart::Permanent, |it| it.policy().restart);
             let spec = spec.map(|spec| spec.watched(Arc::clone(&watch) as _));
-            // An operator's action has the turn while it changes the record of a stopped child.
-            let turn = self.actors.turns.lock(&id).await;
+            // An operator's action has the lock while it changes the record of a stopped child.
+            let lock = self.actors.locks.lock(&id).await;
             let started = spec.map(|spec| self.actors.start(&id, spec, StartPermit::default()));
-            drop(turn);
+            drop(lock);
             if starter.is_some() {
                 let opened = match &started {
                     Ok(started) => self.actors.start_result(started.clone()).await,
@@ -201,7 +201,7 @@ impl ShardChildren {
                 (Ok(Some(ExitReason::Error(why))), Restart::Temporary)
                     if why.starts_with(LAST_WRITE_FAILED) =>
                 {
-                    self.remove_in_turn(&id, Removal::KeepState).await;
+                    self.lock_and_remove(&id, Removal::KeepState).await;
                     return;
                 }
                 // The child's `#[init]` has answered that the child is not wanted.
@@ -226,7 +226,7 @@ impl ShardChildren {
             self.pause_after_failure(&id, reason.to_string(), backoff.next_pause())
                 .await;
         }
-        self.remove_in_turn(&id, Removal::WithState).await;
+        self.lock_and_remove(&id, Removal::WithState).await;
     }
 
     /// Moves the shard if only another node can read the child. Returns whether it was closed.
@@ -251,7 +251,7 @@ impl ShardChildren {
 
     /// Removes a child that could not be started, and tells the caller why.
     async fn refuse(&self, id: &str, removal: Removal, starter: Option<Starter>, why: Refused) {
-        let why = if self.remove_in_turn(id, removal).await {
+        let why = if self.lock_and_remove(id, removal).await {
             why
         } else {
             Refused::InDoubt
@@ -299,7 +299,7 @@ impl ShardChildren {
             return Err(Refused::NotStarted(why));
         }
         let (starter, started) = oneshot::channel();
-        let turn = self.actors.turns.lock(&id).await;
+        let lock = self.actors.locks.lock(&id).await;
         let free = self.adopt(&id).await.map_err(Refused::unread)?;
         let free = free.ok_or(Refused::AlreadyStarted)?;
         self.keep(
@@ -308,7 +308,7 @@ impl ShardChildren {
             free.pin,
             Origin::Started(starter, free.record.map(Box::new)),
         );
-        drop(turn);
+        drop(lock);
         // Without an answer, the child was stopped meanwhile.
         started.await.unwrap_or(Err(Refused::NotFound))
     }
@@ -318,7 +318,7 @@ impl ShardChildren {
             return Err(Refused::NotFound);
         }
         self.listed().await?;
-        let turn = self.actors.turns.lock(id).await;
+        let lock = self.actors.locks.lock(id).await;
         if let Some(_pinned) = self.adopt(id).await.map_err(Refused::unread)? {
             // Without this write, a start that an earlier holder left in doubt could appear later.
             self.save_removal(id, Removal::KeepState)
@@ -326,7 +326,7 @@ impl ShardChildren {
                 .map_err(Refused::unread)?;
             return Err(Refused::NotFound);
         }
-        drop(turn);
+        drop(lock);
         let saved = self.children.lock().get(id).map(|child| child.shape);
         let is_known = |it| Some(it) == saved || self.data().readable.arguments.contains(&it);
         let removal = if arguments.is_none_or(is_known) && !self.has_unknown_arguments(id) {
@@ -355,7 +355,7 @@ impl ShardChildren {
             // The child has no task any more, so the stop goes on. The caller is left in doubt.
             self.actors.until_ended(id).await;
         }
-        if self.remove_in_turn(id, removal).await {
+        if self.lock_and_remove(id, removal).await {
             Ok(())
         } else {
             Err(Refused::InDoubt)

@@ -11,7 +11,7 @@ use super::schedule::{AgendaSchedule, AgendaStep};
 use crate::hosting::Task;
 use crate::records::{Agenda, WallTime};
 use crate::sharding::actors::ShardActors;
-use crate::sharding::limits::AgendaTurn;
+use crate::sharding::limits::AgendaPermit;
 use crate::sharding::name::HostedName;
 use crate::sharding::readers::ShardData;
 use crate::sharding::shard::RELIST_INTERVAL;
@@ -24,14 +24,14 @@ const LIST_PAUSE: Duration = Duration::from_millis(50);
 const FAILURE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Acts for a key that was listed as due by a time. Returns false if that must be tried again.
-pub(super) type ActForKey = Box<dyn Fn(String, WallTime, AgendaTurn) -> Task<bool> + Send + Sync>;
+pub(super) type ActForKey = Box<dyn Fn(String, WallTime, AgendaPermit) -> Task<bool> + Send + Sync>;
 
 /// Returns the act for [`Agenda::Expiries`].
 pub(in crate::sharding) fn expire_keys(actors: Arc<ShardActors>) -> ActForKey {
-    Box::new(move |key, _, turn| {
+    Box::new(move |key, _, permit| {
         let actors = Arc::clone(&actors);
         Box::pin(async move {
-            let _turn = turn;
+            let _permit = permit;
             actors.expire(&key).await
         })
     })
@@ -103,8 +103,8 @@ impl AgendaDriver {
             let pause = tokio::time::sleep(LIST_PAUSE);
             for key in keys {
                 data.store.hold.actors.ended().await;
-                let turn = name.limits.turn(name.name, self.agenda).await;
-                let acting = act(key.clone(), now, turn);
+                let permit = name.limits.permit(name.name, self.agenda).await;
+                let acting = act(key.clone(), now, permit);
                 let (driver, clock) = (Arc::clone(self), clock.clone());
                 // The next keys do not wait for this one, whose handler may be slow.
                 data.records.spawn(async move {

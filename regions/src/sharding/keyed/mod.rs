@@ -26,7 +26,7 @@ use super::key_action::KeyAction;
 use super::key_spec::KeySpec;
 use super::key_store::DueTimes;
 use super::lease::ShardLease;
-use super::limits::AgendaTurn;
+use super::limits::AgendaPermit;
 use super::name::HostedName;
 use super::readers::ShardData;
 use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, Refused, ShardFactory};
@@ -108,7 +108,7 @@ impl ShardFactory for KeyedFactory {
         });
         let waking = Arc::clone(&shard);
         let acts: [ActForKey; 2] = [
-            Box::new(move |key, now, turn| Box::pin(Arc::clone(&waking).wake(key, now, turn))),
+            Box::new(move |key, now, permit| Box::pin(Arc::clone(&waking).wake(key, now, permit))),
             expire_keys(Arc::clone(&shard.actors)),
         ];
         for (driver, act) in drivers.into_iter().zip(acts).filter(|_| !name.is_paused) {
@@ -163,7 +163,7 @@ impl KeyedShard {
         Ok(spec)
     }
 
-    /// Makes room for the actor of a key, and starts it. The caller has the key's turn. Only a new
+    /// Makes room for the actor of a key, and starts it. The caller has the key's lock. Only a new
     /// call, which has a `slot`, waits for room.
     async fn start(
         &self,
@@ -191,7 +191,7 @@ impl KeyedShard {
 
     /// Starts an actor whose reminder is due by `now`, and waits for the delivery. A running actor
     /// delivers its reminders itself. Returns false if the key must be tried again.
-    async fn wake(self: Arc<Self>, key: String, now: WallTime, mut agenda: AgendaTurn) -> bool {
+    async fn wake(self: Arc<Self>, key: String, now: WallTime, mut agenda: AgendaPermit) -> bool {
         if self.actors.has(&key) {
             return true;
         }
@@ -199,11 +199,11 @@ impl KeyedShard {
             return false;
         }
         let is_early = |due: DueTimes| due.wake_at.is_none_or(|at| at > now);
-        // Asking for the turn would interrupt the courier.
+        // Asking for the lock would interrupt the courier.
         if self.actors.has_courier(&key) && self.actors.due_times(&key).await.is_ok_and(is_early) {
             return true;
         }
-        let turn = self.actors.turns.lock(&key).await;
+        let lock = self.actors.locks.lock(&key).await;
         let Ok(loaded) = self.data().records.load(&key).await else {
             return false;
         };
@@ -232,7 +232,7 @@ impl KeyedShard {
         };
         let id = running.actor.id();
         self.woken.lock().insert(key.clone(), id);
-        drop(turn);
+        drop(lock);
         agenda.end_load();
         let is_delivered = running.delivered(now).await;
         let stop = Self::stop_woken(Arc::downgrade(&self), key.clone(), id);
@@ -249,7 +249,7 @@ impl KeyedShard {
         let Some(shard) = shard.upgrade() else {
             return;
         };
-        let _turn = shard.actors.turns.lock(&key).await;
+        let _lock = shard.actors.locks.lock(&key).await;
         if shard.woken.lock().get(&key) != Some(&id) {
             return;
         }
@@ -294,9 +294,9 @@ impl KeyedShard {
                 None => Ok(self.actors.outbox_store(key, &record)),
             }
         };
-        // Asking for the turn interrupts the courier of this key, which may be the one that asks.
+        // Asking for the lock interrupts the courier of this key, which may be the one that asks.
         if read_mark(store().await?, release.query()).await?.is_none() {
-            let _turn = self.actors.turns.lock(key).await;
+            let _lock = self.actors.locks.lock(key).await;
             if self.actors.has(key) {
                 return Ok(Released::Later);
             }
@@ -310,7 +310,7 @@ impl KeyedShard {
 impl HeldShard for KeyedShard {
     fn open(self: Arc<Self>, key: String, slot: Option<StoreSlot>) -> Task<Opened> {
         Box::pin(async move {
-            let turn = self.actors.turns.lock(&key).await;
+            let lock = self.actors.locks.lock(&key).await;
             self.woken.lock().remove(&key);
             let running: Result<_, StartError> = match self.actors.find(&key).await {
                 Some(running) => {
@@ -323,7 +323,7 @@ impl HeldShard for KeyedShard {
                     Err(answer) => return answer,
                 },
             };
-            drop(turn);
+            drop(lock);
             self.actors.opened(running).await
         })
     }
@@ -338,7 +338,7 @@ impl HeldShard for KeyedShard {
 
     fn forget(self: Arc<Self>, key: String) -> Task<Result<(), Refused>> {
         Box::pin(async move {
-            let _turn = self.actors.turns.lock(&key).await;
+            let _lock = self.actors.locks.lock(&key).await;
             self.actors.stop(&key).await?;
             Ok(self.actors.delete(&key, StoredState::only_outbox).await?)
         })
@@ -346,7 +346,7 @@ impl HeldShard for KeyedShard {
 
     fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>> {
         Box::pin(async move {
-            let turn = self.actors.turns.lock(&key).await;
+            let lock = self.actors.locks.lock(&key).await;
             let records = &self.data().records;
             // A mistyped key must neither start an actor, nor look like one that was deleted.
             if !self.actors.has(&key)
@@ -362,7 +362,7 @@ impl HeldShard for KeyedShard {
             self.actors.force_stop(&key).await?;
             match action {
                 KeyAction::Restart => {
-                    drop(turn);
+                    drop(lock);
                     match self.open(key, None).await {
                         Opened::Running(_) => Ok(()),
                         Opened::Failed(why) => Err(Refused::NotStarted(why)),
@@ -386,7 +386,7 @@ impl HeldShard for KeyedShard {
         numbers: Vec<u64>,
     ) -> Task<Result<usize, Refused>> {
         Box::pin(async move {
-            let _turn = self.actors.turns.lock(&key).await;
+            let _lock = self.actors.locks.lock(&key).await;
             self.actors.drop_messages(&key, numbers).await
         })
     }

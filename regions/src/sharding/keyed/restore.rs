@@ -21,16 +21,16 @@ impl KeyedShard {
         &self,
         records: &[(String, Record)],
     ) -> Result<BTreeSet<String>, SaveError> {
-        let (mut turns, mut unused) = (Vec::new(), Vec::new());
+        let (mut locks, mut unused) = (Vec::new(), Vec::new());
         let records = records.iter().filter(|(_, it)| !is_blank(it));
         let records: Vec<_> = records
             .map(|(key, it)| (key, self.indexed(it.clone())))
             .collect();
         for (key, record) in &records {
-            if let Some(turn) = self.actors.turns.try_lock(key)
+            if let Some(lock) = self.actors.locks.try_lock(key)
                 && !self.actors.has(key)
             {
-                turns.push(turn);
+                locks.push(lock);
                 self.actors.reset_effects(record);
                 unused.push((key.as_str(), record, self.lifetime(key)));
             }
@@ -56,7 +56,7 @@ impl KeyedShard {
         record: Record,
         replaces: bool,
     ) -> Result<bool, SaveError> {
-        let _turn = self.actors.turns.lock(&key).await;
+        let _lock = self.actors.locks.lock(&key).await;
         let is_free = self.actors.make_way(&key, &record, replaces).await?;
         if is_free {
             self.actors

@@ -12,9 +12,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::turns::Turns;
+use super::fair_queue::FairQueue;
 
-/// The most jobs of one kind that wait for their turn. Beyond that, each outbox may still have one
+/// The most jobs of one kind that wait for a worker. Beyond that, each outbox may still have one
 /// job, up to twice that number.
 const WAITING_MAX: usize = 65_536;
 /// One in so many workers is kept for first attempts, and at least one if there are two.
@@ -32,8 +32,8 @@ pub(super) type JobId = (u128, u64, u64);
 /// The jobs of one kind. A `Job` has the work, and a `Slot` takes its result.
 pub(super) struct Jobs<Job, Slot> {
     known: BTreeMap<JobId, Slot>,
-    first_attempts: Turns<(JobFacts, Job)>,
-    retries: Turns<(JobFacts, Job)>,
+    first_attempts: FairQueue<(JobFacts, Job)>,
+    retries: FairQueue<(JobFacts, Job)>,
     /// The highest place in both queues.
     last_place: u64,
     ended: VecDeque<(JobId, usize)>,
@@ -56,8 +56,8 @@ impl<Job, Slot> Jobs<Job, Slot> {
     pub(super) fn new(workers_max: usize) -> Self {
         Self {
             known: BTreeMap::new(),
-            first_attempts: Turns::new(),
-            retries: Turns::new(),
+            first_attempts: FairQueue::new(),
+            retries: FairQueue::new(),
             last_place: 0,
             ended: VecDeque::new(),
             ended_bytes: 0,
@@ -169,12 +169,12 @@ impl<Job, Slot> Jobs<Job, Slot> {
     fn is_retry_next(&self) -> bool {
         let reserved = self.workers_max.div_ceil(WORKERS_A_RESERVED_ONE);
         let has_share = self.running_retries < (self.workers_max - reserved).max(1);
-        let place = |queue: &Turns<_>| queue.first().map_or(u64::MAX, |(place, _)| place);
+        let place = |queue: &FairQueue<_>| queue.first().map_or(u64::MAX, |(place, _)| place);
         has_share && place(&self.retries) < place(&self.first_attempts)
     }
 
     /// Returns one of the queues, and a place behind all others.
-    fn queue(&mut self, is_retry: bool) -> (&mut Turns<(JobFacts, Job)>, u64) {
+    fn queue(&mut self, is_retry: bool) -> (&mut FairQueue<(JobFacts, Job)>, u64) {
         self.last_place += 1;
         let queue = if is_retry {
             &mut self.retries

@@ -7,7 +7,7 @@
 //! streaming  an effect that passes items to its actor; `item_route` takes them there
 //! runner     runs the attempts of one kind on this node
 //! jobs       decides which of them begin, and keeps their results         (pure)
-//! turns      the queue in which actors take turns                         (pure)
+//! fair_queue the queue in which actors take turns                         (pure)
 //! moving     lets a planned move wait for attempts
 //! metrics    the numbers of one kind
 //! ```
@@ -15,6 +15,7 @@
 //! F1 to F14 are in `docs/internals/effects.md`.
 
 mod attempt;
+mod fair_queue;
 mod function;
 mod item_route;
 mod jobs;
@@ -23,7 +24,6 @@ mod moving;
 mod runner;
 mod saving;
 mod streaming;
-mod turns;
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -36,7 +36,7 @@ struct Limited {
     /// The senders that wait, by their tickets.
     waiters: BTreeMap<u64, Waker>,
     /// Whether the first waiter was told to send, so that the next cast may pass.
-    is_turn: bool,
+    has_permit: bool,
 }
 
 impl Limited {
@@ -74,7 +74,7 @@ impl Credits {
     /// Checks that a cast to this actor may be sent.
     #[inline]
     pub(in crate::remote) fn check(&self, target: u64) -> Result<(), NoCredit> {
-        let may_pass = |it: &Limited| it.bytes > 0 && (it.is_turn || it.waiters.is_empty());
+        let may_pass = |it: &Limited| it.bytes > 0 && (it.has_permit || it.waiters.is_empty());
         if !self.limited.is_empty() && !self.limited.get(&target).is_none_or(may_pass) {
             Err(NoCredit::Actor)
         } else if self.has_session_credit() {
@@ -94,7 +94,7 @@ impl Credits {
             && let Some(limited) = self.limited.get_mut(&target)
         {
             limited.bytes -= cost(archive_bytes);
-            limited.is_turn = false;
+            limited.has_permit = false;
         }
     }
 
@@ -131,7 +131,7 @@ impl Credits {
 
     /// Ready when the sender with this ticket may cast to the actor. The sender must
     /// [leave](Self::leave) after its cast, or when it gives up.
-    pub(in crate::remote) fn poll_turn(
+    pub(in crate::remote) fn poll_permit(
         &mut self,
         target: u64,
         ticket: u64,
@@ -147,7 +147,7 @@ impl Credits {
         {
             return Poll::Pending;
         }
-        limited.is_turn = true;
+        limited.has_permit = true;
         Poll::Ready(())
     }
 

@@ -1,9 +1,10 @@
-//! [`Turns`]: a queue in which the outboxes take turns, however many jobs each has (F9). Pure code.
+//! [`FairQueue`]: a queue in which the outboxes take turns, however many jobs each has (F9). Pure
+//! code.
 
 use std::collections::{BTreeMap, VecDeque};
 
 /// The jobs that wait, by the lives of their outboxes.
-pub(super) struct Turns<Job> {
+pub(super) struct FairQueue<Job> {
     /// The jobs of each life in their order, and the place of that life.
     jobs: BTreeMap<u128, (u64, VecDeque<Job>)>,
     /// The lives by their places. The lowest place is next.
@@ -11,7 +12,7 @@ pub(super) struct Turns<Job> {
     len: usize,
 }
 
-impl<Job> Turns<Job> {
+impl<Job> FairQueue<Job> {
     pub(super) fn new() -> Self {
         Self {
             jobs: BTreeMap::new(),

@@ -1,7 +1,7 @@
-//! [`SearchTurn`]: lets one request at a time look for the leader of a region.
+//! [`SearchLock`]: lets one request at a time look for the leader of a region.
 //!
 //! The other requests wait for its result, because a region without a leader would else be asked by
-//! all of them. The turn goes to the newest request. Under a steady load, the oldest one has less
+//! all of them. The lock goes to the newest request. Under a steady load, the oldest one has less
 //! time left than a round trip takes, and so has each of its successors, for ever.
 
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,28 +9,28 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::{Mutex, MutexGuard};
 
 #[derive(Default)]
-pub(super) struct SearchTurn {
-    turn: Mutex<()>,
+pub(super) struct SearchLock {
+    lock: Mutex<()>,
     /// The number of the newest request. It is a hint, and guards no other memory.
     newest: AtomicU64,
 }
 
-impl SearchTurn {
-    /// Waits until the leader is known, or returns the turn to look for it.
+impl SearchLock {
+    /// Waits until the leader is known, or returns the lock to look for it.
     pub(super) async fn take(&self, is_known: impl Fn() -> bool) -> Option<MutexGuard<'_, ()>> {
         if is_known() {
             return None;
         }
         let mut seen = self.newest.fetch_add(1, Ordering::Relaxed) + 1;
         loop {
-            let turn = self.turn.lock().await;
+            let guard = self.lock.lock().await;
             if is_known() {
                 return None;
             }
             // Queues again behind the requests that have come meanwhile.
             let newest = self.newest.load(Ordering::Relaxed);
             if std::mem::replace(&mut seen, newest) == newest {
-                return Some(turn);
+                return Some(guard);
             }
         }
     }
@@ -48,13 +48,13 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn requests_that_have_piled_up_find_the_leader_of_a_far_region_that_is_back() {
-        let shared = Arc::new((SearchTurn::default(), AtomicBool::new(false)));
+        let shared = Arc::new((SearchLock::default(), AtomicBool::new(false)));
         let back_at = Instant::now() + Duration::from_secs(3);
         while Instant::now() < back_at + Duration::from_secs(1) {
             let shared = Arc::clone(&shared);
             tokio::spawn(timeout(Duration::from_secs(1), async move {
                 let (search, is_known) = &*shared;
-                while let Some(_turn) = search.take(|| is_known.load(Ordering::Relaxed)).await {
+                while let Some(_guard) = search.take(|| is_known.load(Ordering::Relaxed)).await {
                     let is_back = Instant::now() >= back_at;
                     // One round trip to a follower, and one to the leader that it names.
                     sleep(2 * Duration::from_millis(140)).await;
