@@ -1,4 +1,4 @@
-//! The services of a node on which the records of a shard rest.
+//! The services that the records of a shard need from their node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,14 +18,14 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// Returns the database for a shard without a marker, if its name lists databases (P4).
     fn first_database(&self) -> Storing<Option<StoreName>>;
 
-    /// Returns the store for any other shard without a marker, as soon as the regions write the
-    /// format that has records. All shards of a name get the same one.
+    /// Returns the store for a shard without a marker, if `first_database` has chosen none. Waits
+    /// until the regions write format 2. All shards of a name get the same store.
     fn first_store(&self) -> Task<StoreName>;
 
     /// Returns the reason why `first_store` does not complete.
     fn why_no_store(&self) -> Task<SaveError>;
 
-    /// Returns the store that this node's file would choose.
+    /// Returns the store that this node's configuration names for the shard, or else the regions.
     fn named_store(&self) -> StoreName;
 
     /// Returns the reason why this node may not run a shard with this marker.
@@ -35,16 +35,17 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// `known` is the identity in the present marker, if the shard has one.
     fn claim(&self, store: &StoreName, known: Option<StoreIdentity>) -> Storing<StoreIdentity>;
 
-    /// Returns the regions to which this node's file confines a store.
+    /// Returns the regions to which this node's configuration confines a store.
     fn confinement(&self, store: &StoreName) -> Confinement;
 
-    /// Returns the traces of the shard in a database; `None` if this node does not reach it.
+    /// Returns whether a database knows the shard and has records of it; `None` if this node does
+    /// not reach the database.
     fn presence(&self, store: &StoreName) -> Option<Storing<ShardPresence>>;
 
     /// Ends the claim on a database that has no records of the shard any more.
     fn release(&self, store: &StoreName, identity: StoreIdentity) -> Storing<()>;
 
-    /// Opens the shard in a store. Fails if the node's file does not describe the store.
+    /// Opens the shard in a store. Fails if the node's configuration does not describe the store.
     fn open(
         &self,
         store: &StoreName,
@@ -58,7 +59,7 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
         identity: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError>;
 
-    /// Returns whether a store has rows of the shard that a lost cluster has left.
+    /// Returns whether a database already has rows of the shard, left by a cluster that was lost.
     fn inherits_rows(&self, store: &StoreName) -> Storing<bool>;
 
     fn rows(&self) -> &LeaseRows;
@@ -66,16 +67,17 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// Returns the time for a save.
     fn now(&self) -> Task<WallTime>;
 
-    /// Returns whether the regions have passed this time (K12); `None` if that is not known.
+    /// Returns whether the clocks of a majority of the regions have passed this time (K12); `None`
+    /// if that is not known.
     fn has_passed(&self, time: WallTime) -> Task<Option<bool>>;
 
     /// Returns the lifetime in the spec of a key.
     fn lifetime(&self, key: &str) -> Option<Duration>;
 
-    /// Returns the JSON that the spec of a key makes of its state.
+    /// Returns a key's state as JSON, as rendered by the spec of the key's actor.
     fn view(&self, key: &str, record: &Record) -> Option<String>;
 
-    /// Returns whether this node's file confines the shard's place.
+    /// Returns whether this node's configuration confines the shard's data to certain regions.
     fn is_confined(&self) -> bool {
         false
     }

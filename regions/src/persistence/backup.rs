@@ -14,11 +14,11 @@ use super::lifetime::{after_first_end, stamped};
 use super::migration::StoreLayout;
 use super::{ShardRecords, first_end, is_blank};
 
-/// The keys that are listed for a page whose records are loaded one by one, and loaded at once.
+/// The number of keys that `load_listed` lists for a page. It loads `LOADS_MAX` of them at once.
 const LISTED_KEYS: u16 = 256;
 const LOADS_MAX: usize = 16;
 
-/// A key has fewer of the greatest character.
+/// A string of this many `char::MAX` sorts after every key, because no key is that long.
 const END_LETTERS: usize = 257;
 
 impl ShardRecords {
@@ -51,8 +51,11 @@ impl ShardRecords {
         self.if_valid(page)
     }
 
-    /// Saves those of these records whose keys have none, in one round. Returns the ends of their
-    /// lifetimes, by their indexes. It leaves out whatever needs more care.
+    /// Saves, in one batch, the records whose keys have no record yet. Returns the index in
+    /// `records` and the expiry of each saved record.
+    ///
+    /// Skips locked keys and blank records, and saves nothing during a move, before format 4, or
+    /// while a backup snapshot is open. The caller must handle the skipped records one by one.
     pub(crate) async fn insert_new(
         &self,
         records: &[(&str, &Record, Option<Duration>)],
@@ -61,7 +64,7 @@ impl ShardRecords {
         if records.is_empty() || !self.has_pages(&layout) {
             return Ok(Vec::new());
         }
-        let turns: Vec<_> = records.iter().map(|it| self.locks.try_lock(it.0)).collect();
+        let guards: Vec<_> = records.iter().map(|it| self.locks.try_lock(it.0)).collect();
         let present = layout
             .store
             .load_many(records.iter().map(|it| it.0.to_owned()).collect())
@@ -72,7 +75,7 @@ impl ShardRecords {
         }
         let (mut saves, mut ends) = (Vec::new(), Vec::new());
         for (index, &(key, record, lifetime)) in records.iter().enumerate() {
-            if turns[index].is_some() && present[index].is_none() && !is_blank(record) {
+            if guards[index].is_some() && present[index].is_none() && !is_blank(record) {
                 let record = stamped(record.clone(), now, lifetime);
                 ends.push((index, record.expires_at));
                 saves.push((key.to_owned(), Some(record)));
@@ -85,7 +88,8 @@ impl ShardRecords {
         {
             layout.store.save_many(saves).await?;
         } else {
-            // A database joins single saves by itself, and only those have the columns for SQL.
+            // A database batches single saves by itself, and only single saves fill the columns
+            // that users query with SQL.
             try_join_all(
                 saves
                     .into_iter()
@@ -99,7 +103,7 @@ impl ShardRecords {
     /// Saves the record of a key as it is, so that no save of an earlier holder can still appear.
     pub(super) async fn save_again(&self, key: &str) -> Result<Option<Record>, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        let _turn = self.locks.lock(key).await;
+        let _guard = self.locks.lock(key).await;
         let loaded = self.read(&layout, key, false).await?;
         self.write(&layout, key, loaded.record.clone()).await?;
         self.if_valid(loaded.record)
@@ -131,7 +135,8 @@ impl ShardRecords {
         }
     }
 
-    /// Returns whether all copies of the store are up to date. It asks for a range without keys.
+    /// Returns whether all copies of the store are up to date. It reads an empty range, because
+    /// only `is_everywhere` in the answer matters.
     pub(super) async fn has_all_copies(&self) -> bool {
         let Ok((_gate, layout)) = self.enter().await else {
             return false;
@@ -156,10 +161,11 @@ impl ShardRecords {
     }
 }
 
-/// Reads a page during a move, or in an earlier format.
+/// Reads a page by listing its keys and loading each one. This replaces the read of a range during
+/// a move and before format 4.
 async fn load_listed(layout: &StoreLayout, from: String) -> Result<RecordPage, SaveError> {
     let mut listed = layout.keys(&from, LISTED_KEYS).await?;
-    // A page ends with a key that it covers.
+    // `next` becomes the page's `last`, which is inclusive, so that key must be loaded too.
     listed.keys.extend(listed.next.clone());
     let mut page = RecordPage {
         last: listed.next,

@@ -1,7 +1,7 @@
 //! Ends lifetimes when records are loaded or listed (K12).
 //!
-//! An expired state is deleted in the store before anybody hears that it is absent. Hiding it would
-//! not do: the next holder may know an earlier time, and would start an actor from it.
+//! An expired state is deleted in the store before any caller is told that it is absent. Hiding it
+//! is not enough: the next holder's time may be behind, and it would start an actor from the state.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -18,15 +18,16 @@ use crate::mutations::Mutation;
 use crate::persistence::{KeyPage, LoadedRecord};
 use crate::records::{Agenda, WallTime};
 
-/// The most expired keys that a list asks for. If a shard has more, the list checks all its keys.
+/// The most expired keys that a listing reads from the agenda. If a shard has more, the listing
+/// checks the record of each key in its page instead.
 const EXPIRED_KEYS_MAX: u16 = 64;
 /// The most keys that one list checks at once.
 const CHECKS_MAX: usize = 16;
 /// The most keys in a page during a move, when listing a key costs a load.
 const MOVING_PAGE_KEYS: u16 = 8;
 
-/// The keys whose actors have loaded their records. An actor may load before the one before it is
-/// counted out, so each key has a count.
+/// The keys whose actors have loaded their records. Each key has a count, because a new incarnation
+/// may load before the previous one has dropped its `RunningKey`.
 #[derive(Clone, Default)]
 pub(super) struct RunningKeys(Arc<Mutex<HashMap<String, usize>>>);
 
@@ -110,7 +111,8 @@ impl ShardRecords {
         Ok(KeyPage { keys, next })
     }
 
-    /// Returns at least the keys whose records have expired; `None` if they are too many.
+    /// Returns all keys whose records have expired, and perhaps others; `None` if there are too
+    /// many.
     async fn expired_keys(
         &self,
         layout: &StoreLayout,

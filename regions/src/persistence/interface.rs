@@ -25,12 +25,12 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
     /// Returns the last confirmed record of a key, or a later one that cannot be lost any more.
     fn load(&self, key: &str) -> Storing<LoadedRecord>;
 
-    /// Saves a record; `None` deletes it. Saves of one key take effect in the order of the calls,
-    /// also if their futures are dropped. After `InDoubt`, the caller loads the key again.
+    /// Saves a record; `None` deletes it. Saves of one key are applied in the order of the calls,
+    /// even if their futures are dropped. After `InDoubt`, the caller loads the key again.
     fn save(&self, key: &str, record: Option<Record>) -> Storing<()>;
 
-    /// Saves a record that grows only by removals of entries. Unlike [`save`](Self::save), this
-    /// works in a store that is nearly full, so that the store can be emptied (T10).
+    /// Saves a record that has grown only because its tail lists more removed entries. Unlike
+    /// [`save`](Self::save), this works in a nearly full store, so that it can be emptied (T10).
     fn save_removals(&self, key: &str, record: Record) -> Storing<()> {
         self.save(key, Some(record))
     }
@@ -52,13 +52,14 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
         no_pages()
     }
 
-    /// Returns the record that the store keeps trying to save for a key, which loads wait for (K9).
+    /// Returns the record that the store is still trying to save for a key. Loads of the key wait
+    /// until that save is confirmed (K9).
     fn unconfirmed(&self, _key: &str) -> Option<Record> {
         None
     }
 
-    /// Returns whether a save of a key may begin while earlier ones are under way. A load must then
-    /// return the last of them.
+    /// Returns whether a save of a key may begin while earlier saves are under way. If so, a load
+    /// must return the record of the last save.
     fn overlaps_saves(&self) -> bool {
         false
     }
@@ -66,8 +67,8 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
     /// Lists up to `limit` keys that have a record, in byte order, from the key `from` on.
     fn keys(&self, from: &str, limit: u16) -> Storing<KeyPage>;
 
-    /// Lists about `limit` entries of an agenda after this one, also those of the future. It misses
-    /// no save that was confirmed before the call. An entry may be outdated.
+    /// Lists about `limit` entries of an agenda that follow `after`, including those not yet due.
+    /// The list reflects every save confirmed before the call, but may also have outdated entries.
     fn due(
         &self,
         agenda: Agenda,
@@ -75,10 +76,10 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
         limit: u16,
     ) -> Storing<DuePage>;
 
-    /// Returns at least the shapes that the records have, once the shard is open. It never waits.
+    /// Returns the shapes of all records, and perhaps more, once the shard is open. It never waits.
     fn shapes(&self) -> SavedShapes;
 
-    /// Ends all requests with `InDoubt`, and all work in the background. So does the drop.
+    /// Ends all requests with `InDoubt`, and stops all background work, as dropping the store does.
     fn close(&self);
 }
 
@@ -89,8 +90,8 @@ fn no_pages<T>() -> Storing<T> {
 /// The record of a key, as it was loaded.
 pub(crate) struct LoadedRecord {
     pub(crate) record: Option<Record>,
-    /// While this value lives, only the caller's saves change the record. An actor that has started
-    /// from the record needs that.
+    /// While this value lives, only the caller's saves change the record. An actor keeps the pin,
+    /// so that a repair cannot replace the record from which the actor has started (K9).
     pub(crate) pin: Box<dyn Any + Send + Sync>,
 }
 

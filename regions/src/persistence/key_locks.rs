@@ -6,8 +6,8 @@ use std::sync::Arc;
 use quorate::host::Mutex;
 use tokio::sync::{Notify, OwnedMutexGuard};
 
-/// The lock of each key in use, with the number of its users, and the means to tell its holder of
-/// a further user.
+/// For each key in use: its lock, the number of tasks that have or await the lock, and a `Notify`
+/// that tells the task with the lock when another task begins to wait.
 type Locks = HashMap<String, (Arc<tokio::sync::Mutex<()>>, usize, Option<Arc<Notify>>)>;
 
 /// Lets one task at a time work on a key, in the order of arrival.
@@ -34,7 +34,7 @@ impl KeyLocks {
             }
             Arc::clone(lock)
         };
-        // The guard exists before the wait, so a task that stops waiting is counted out too.
+        // Create the guard before waiting, so that its drop lowers the count even on cancellation.
         let mut guard = KeyGuard {
             locks: self,
             key,

@@ -1,11 +1,13 @@
-//! The two ends of a record (K12). Pure code.
+//! Computes when a record expires, and when the state inside it does (K12). Pure code.
 //!
-//! A record ends as a whole at `expires_at`. The keys of requests may keep it beyond the lifetime
-//! of its state. Then the state has an earlier end, which is packed with it: a holder of an earlier
-//! release deletes all at `expires_at`, and must not drop those keys early.
+//! A record is deleted as a whole at `expires_at`. If its idempotency keys outlive its state,
+//! `expires_at` is the end of those keys, and the earlier end of the state is packed into the
+//! state's bytes. This is because a holder of an earlier release deletes everything at
+//! `expires_at`, and must not drop the idempotency keys early.
 //!
-//! Entries are for clusters without such holders. The `expires_at` of a record with entries is the
-//! end of its state, and afterwards that of its keys, so that its tables are deleted in time.
+//! Records with entries exist only in clusters without such holders. Their `expires_at` is the end
+//! of the state, so that their tables are deleted in time. Once the state is gone, `expires_at`
+//! becomes the end of the idempotency keys.
 
 use std::time::Duration;
 
@@ -22,7 +24,7 @@ const LAST_EXPIRY: u64 = 253_402_300_799_999;
 /// Returns the record as it is saved at `now`, for a spec with the lifetime `wanted`.
 pub(super) fn stamped(mut record: Record, now: WallTime, wanted: Option<Duration>) -> Record {
     let mut expires_at = wanted.map(|it| now.after(it));
-    // A child stays until it is stopped.
+    // Only a supervised child has arguments, and its record stays until the child is stopped.
     if let Some(state) = packed(&record).filter(|_| record.arguments.is_none())
         && let Some(keys_end) = state.keys_end()
     {
@@ -42,8 +44,9 @@ pub(super) fn stamped(mut record: Record, now: WallTime, wanted: Option<Duration
     }
 }
 
-/// Lists a record with an outbox under a time that has `passed` (D2). The times of its messages may
-/// lie days ahead, and the next holder would not look for them until then.
+/// Makes a record with an outbox due at once, by lowering `remind_at` to a time that has `passed`
+/// (D2). Its messages may be due days ahead, and the next holder would not look for them until
+/// then.
 pub(super) fn with_due_outbox(mut record: Record, passed: impl FnOnce() -> WallTime) -> Record {
     if record.remind_at.is_some()
         && packed(&record).is_some_and(|it| it.has_entries() && it.has_outbox())
@@ -67,8 +70,8 @@ pub(crate) fn first_end(record: &Record) -> Option<WallTime> {
     Some(of_state.map_or(whole, WallTime))
 }
 
-/// Returns the rest of a record after its [first end](first_end): the keys and marks that outlive
-/// its state. Their own end may have passed too.
+/// Returns the part of a record that remains after its [first end](first_end): the idempotency keys
+/// and the marks by which it detects repeated durable messages. These may have expired too.
 pub(super) fn after_first_end(record: &Record) -> Option<Record> {
     let rest = packed(record)
         .filter(StoredState::has_own_data)?

@@ -1,7 +1,7 @@
 //! The records of one shard under one lease, wherever they are.
 //!
-//! Requests for one key take turns. All requests wait while the marker is saved, so none of them
-//! uses a store that the saved marker does not name.
+//! Requests for one key are ordered by the key's lock. All requests wait while the marker is saved,
+//! so none of them uses a store that the saved marker does not name.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard};
@@ -29,10 +29,10 @@ use super::lifetime::{stamped, with_due_outbox};
 use super::migration::{Marker, MoveRequest, Mover, StoreLayout, blank, is_blank};
 use super::rows::SaveFacts;
 
-/// A record is a problem in the status above this size.
+/// The size above which the status reports a record as a problem.
 const LARGE_BYTES: usize = STATE_BYTES_MAX * 80 / 100;
 
-/// A record, and the JSON that the spec of its key makes of the state.
+/// A record, and its state as JSON, as rendered by the spec of its actor.
 pub(crate) type ViewedRecord = (Record, Option<String>);
 
 /// The records of one shard.
@@ -56,15 +56,15 @@ pub(crate) struct ShardRecords {
 pub(super) enum StoreAccess {
     Opening,
     Open(Arc<StoreLayout>),
-    /// The node's file does not fit this marker, for this reason.
+    /// The node's configuration conflicts with this marker. The string says why.
     Refused(Marker, String),
-    /// The mover tries again.
+    /// The stores could not be opened. The mover tries again.
     Failed(SaveError),
     Closed,
 }
 
 impl ShardRecords {
-    /// Begins to open the records. `state` is the store of the shard's singleton.
+    /// Begins to open the records. `state` stores the shard's own state: its marker or its map.
     pub(crate) fn open(state: Arc<dyn StateStore>, backend: Arc<dyn ShardBackend>) -> Arc<Self> {
         let (moves, requests) = mpsc::channel(1);
         let records = Arc::new(Self {
@@ -127,17 +127,18 @@ impl ShardRecords {
         key: &str,
     ) -> Result<(LoadedRecord, RunningKey), SaveError> {
         let (_gate, layout) = self.enter().await?;
-        let _turn = self.locks.lock(key).await;
+        let _guard = self.locks.lock(key).await;
         let loaded = self.read_live(&layout, key).await?;
         self.if_valid((loaded, self.running.add(key)))
     }
 
-    /// Lets the key of a running actor count as running until the result is dropped.
+    /// Keeps a key from expiring until the result is dropped, even if its actor stops first.
+    /// Returns `None` if the actor is not running.
     pub(crate) fn keep_running(&self, key: &str) -> Option<impl Send + use<>> {
         self.running.has(key).then(|| self.running.add(key))
     }
 
-    /// Loads a record, with the JSON that the spec of its key makes of the state.
+    /// Loads a record, and renders its state as JSON.
     pub(crate) async fn viewed(&self, key: &str) -> Result<Option<ViewedRecord>, SaveError> {
         let record = self.load(key).await?.record;
         let view = record.as_ref().and_then(|it| self.backend.view(key, it));
@@ -156,15 +157,15 @@ impl ShardRecords {
             .await
     }
 
-    /// Saves what is left of a record that is deleted. A full store takes that too.
+    /// Saves the part of a record that outlives its deletion. This works in a nearly full store.
     pub(crate) async fn save_rest(&self, key: &str, rest: Record) -> Result<(), SaveError> {
         self.save_in_order(key, rest, None, SaveFacts::REMOVAL, None)
             .await
             .map(drop)
     }
 
-    /// As [`save`](Self::save). If the store takes several saves of a key at once, this tells
-    /// `ordered` as soon as the next one may begin.
+    /// Saves a record as [`save`](Self::save) does. If the store allows overlapping saves of a key,
+    /// this signals `ordered` as soon as the next save may begin.
     pub(crate) async fn save_in_order(
         &self,
         key: &str,
@@ -174,7 +175,7 @@ impl ShardRecords {
         ordered: Option<oneshot::Sender<()>>,
     ) -> Result<Option<WallTime>, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        let turn = self.locks.lock(key).await;
+        let guard = self.locks.lock(key).await;
         let mut record = Some(record).filter(|it| !is_blank(it));
         if let Some(unstamped) = record.take_if(|_| layout.marker.is_some()) {
             let stamped = stamped(unstamped, self.backend.now().await, lifetime);
@@ -186,9 +187,10 @@ impl ShardRecords {
         self.keep_old_record(&layout, key).await;
         let writing = self.begin_write(&layout, key, record, facts)?;
         if let Some(ordered) = ordered.filter(|_| layout.store.overlaps_saves()) {
-            drop(turn);
+            drop(guard);
             let _ = ordered.send(());
-            // The caller must end its saves in their order, so this one must not end in this poll.
+            // The caller must complete its saves in order. Yield, so that this save cannot complete
+            // in the same poll that signals `ordered`.
             tokio::task::yield_now().await;
         }
         writing.await?;
@@ -196,7 +198,8 @@ impl ShardRecords {
         self.if_valid(expires_at)
     }
 
-    /// Deletes a key. This writes also if no record is known, as a save in doubt may appear later.
+    /// Deletes a key. This writes even if no record is known, because a save in doubt could
+    /// otherwise appear later.
     pub(crate) async fn delete(&self, key: &str) -> Result<(), SaveError> {
         self.save(key, Record::default(), None).await.map(drop)
     }
@@ -218,7 +221,8 @@ impl ShardRecords {
         self.if_valid(layout.due(agenda, after, limit).await?)
     }
 
-    /// Completes at the next change of the stores after this call. An import begins lifetimes.
+    /// Completes at the next change of the stores after this call. The agendas may then have new
+    /// entries, because records get their lifetimes when they are copied from the map of format 1.
     pub(crate) fn changed(&self) -> impl Future<Output = ()> + use<> {
         let mut access = self.access.subscribe();
         async move { drop(access.changed().await) }
@@ -261,31 +265,34 @@ impl ShardRecords {
     ///
     /// A reader must copy too: the source may show a save in doubt after the mover has passed that
     /// key. An actor would then start from a state that is dropped with the source.
-    /// A frozen map has no saves in doubt, so its readers set `may_skip` for a store that is full.
+    ///
+    /// With `may_skip`, the load succeeds even if the store is too full for the copy. That is safe
+    /// if the source is the map of format 1, which no longer changes and has no saves in doubt.
     pub(super) async fn load_or_copy(
         &self,
         layout: &StoreLayout,
         key: &str,
         may_skip: bool,
     ) -> Result<LoadedRecord, SaveError> {
-        let _turn = self.locks.lock(key).await;
+        let _guard = self.locks.lock(key).await;
         self.read(layout, key, may_skip).await
     }
 
-    /// Does the work of [`load`](Self::load) for a request that has passed the gate.
+    /// Does the work of [`load`](Self::load) for a request that already has a guard of `gate`.
     pub(super) async fn load_from(
         &self,
         layout: &StoreLayout,
         key: &str,
     ) -> Result<LoadedRecord, SaveError> {
-        let _turn = self.locks.lock(key).await;
+        let _guard = self.locks.lock(key).await;
         self.read_live(layout, key).await
     }
 
-    /// Reads a record, and ends its lifetime unless its actor runs. The caller has the key's lock.
+    /// Reads a record, and deletes its expired parts unless its actor runs. The caller has the
+    /// key's lock.
     async fn read_live(&self, layout: &StoreLayout, key: &str) -> Result<LoadedRecord, SaveError> {
         let loaded = self.read(layout, key, layout.map.is_some()).await?;
-        // The record may be that of a save which was left in doubt (H2).
+        // The record may come from a save in doubt, which the journal has not noted yet (H2).
         if let Some(journal) = &self.backend.rows().journal {
             journal.note_load(key, loaded.record.as_ref());
         }
@@ -331,7 +338,8 @@ impl ShardRecords {
             .await
     }
 
-    /// Gives a record to the store, and returns the rest of [`write`](Self::write).
+    /// Hands a record to the store at once, which fixes the order of the saves. The returned future
+    /// does the rest of [`write`](Self::write).
     pub(super) fn begin_write(
         &self,
         layout: &StoreLayout,
@@ -354,7 +362,8 @@ impl ShardRecords {
             record => layout.store.save(key, record.or_else(|| hides.then(blank))),
         };
         if !facts.keeps_spaces {
-            // The review loads the key, and so waits for the outcome of this save.
+            // The cleaner can be told before the save ends: its review loads the key, and that load
+            // waits for the outcome of this save.
             self.backend.rows().review(key);
         }
         Ok(async move {
@@ -412,7 +421,8 @@ impl ShardRecords {
     }
 }
 
-/// Returns whether a record is near its limit. A tail makes room by itself (T10).
+/// Returns whether a record is near its size limit. The tail does not count, because it shrinks as
+/// its entries are written to rows (T10).
 fn is_large(record: &Record) -> bool {
     let state = record
         .state

@@ -20,24 +20,25 @@ use super::migration::{DatabaseId, ShardPresence, first_database};
 use super::quorum::QuorumStore;
 use super::rows::shard_of_rows;
 
-/// The most pages of rows that a node copies or deletes at once, so that calls go on.
+/// The most pages of rows that a node copies or deletes at once, to leave capacity for calls.
 const BACKGROUND_PAGES_MAX: usize = 8;
-/// The longest wait for the answer whether the regions can have rows.
+/// The longest wait to learn whether all regions write format 4, which rows need.
 const FORMAT_WAIT: Duration = Duration::from_secs(1);
 /// The longest wait for the change to format 6, which takes a few rounds between the regions.
 const CALLS_WAIT: Duration = Duration::from_secs(3);
-/// The same before a named database is used, which may be while the cluster forms.
+/// The longest wait for format 6 before a named database is used. It is longer than `CALLS_WAIT`,
+/// because the cluster may still be forming.
 const DATABASES_WAIT: Duration = Duration::from_secs(8);
 
 /// Makes the databases of a simulated node.
 pub(crate) type DatabaseMaker =
     Box<dyn Fn(&StoreName, &PostgresConfig) -> Box<dyn ExternalStore> + Send + Sync>;
 
-/// Returns the JSON that shows the record of a key to SQL. It must not panic.
+/// A function that renders the record of a key as JSON, for SQL queries. It must not panic.
 pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync>;
 
-/// A random number that both a shard's marker and its database have. It tells the database from
-/// another or an emptied one, and the cluster from another with the same name.
+/// A random number that is stored both in a shard's marker and in its database. A mismatch reveals
+/// a wrong or emptied database, or another cluster with the same name.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoreIdentity(pub(crate) i64);
 
@@ -45,10 +46,10 @@ pub(crate) struct StoreIdentity(pub(crate) i64);
 pub(crate) struct Stores {
     pub(crate) regions: QuorumStore,
     databases: BTreeMap<StoreName, Box<dyn ExternalStore>>,
-    /// The region and the name of this node, for the refusals that other nodes show.
+    /// The region and the name of this node, for error messages that may be shown on other nodes.
     pub(crate) node: String,
     pub(super) page_permits: Arc<Semaphore>,
-    /// Set when the wait for the format is over: for regional names, then for global ones.
+    /// Set when the wait for format 4 is over. Index 0 is for regional names, 1 for global ones.
     format_waits: [OnceCell<()>; 2],
     calls_waits: [OnceCell<()>; 2],
 }
@@ -74,7 +75,8 @@ pub(crate) trait ExternalStore: Send + Sync {
     fn usage(&self, shard: &ResourceId, due_by: WallTime, late_by: WallTime)
     -> Storing<ShardUsage>;
 
-    /// Returns the same store for the rows of its shards, which need no claim of their own.
+    /// Returns a handle to the same store that accesses rows instead of records. The claim of a
+    /// shard covers its rows too.
     fn for_rows(&self) -> Box<dyn ExternalStore>;
 
     /// Fails with the cause if the store cannot be reached.
@@ -132,7 +134,7 @@ impl Stores {
     }
 
     /// Finds the database of a shard without a marker (P4). Named databases that are not `listed`
-    /// must answer too, because the list may have been forgotten.
+    /// must answer too, because the operator may have forgotten to list the one with the records.
     pub(crate) async fn first_database(
         &self,
         (number, shard): (usize, &ResourceId),
@@ -158,7 +160,8 @@ impl Stores {
     }
 
     /// Returns the reason why a new shard that is meant for the database has no store yet. Such a
-    /// shard follows the first one of its name, whose holder may be another node.
+    /// shard waits to use the same store as the first shard of its name, which may be on another
+    /// node.
     pub(crate) async fn why_no_store(&self, shard: &ResourceId) -> SaveError {
         let why = if self.regions.ready(shard).now_or_never().is_none() {
             "a database needs format 2 in all regions; give all nodes the new release"
@@ -222,7 +225,7 @@ impl Stores {
         })
     }
 
-    /// Returns the amounts of the rows of a shard or a singleton, in the nearest copy.
+    /// Returns the totals of the rows of a shard or a singleton, read from the nearest copy.
     pub(crate) async fn row_totals(
         &self,
         name: &StoreName,
@@ -242,8 +245,9 @@ impl Stores {
         Ok(usage.totals)
     }
 
-    /// Waits until rows are possible, so that they are from the first save of a new cluster on.
-    /// Beside nodes of an older release, only the first callers wait, and in vain.
+    /// Waits up to `FORMAT_WAIT` until all regions write format 4, so that even the first save in a
+    /// new cluster can use rows. The wait happens once for each scope: if nodes of an older release
+    /// make it time out, later callers are not delayed.
     pub(super) async fn await_format(&self, resource: &ResourceId) {
         let wait = async || {
             let _ = tokio::time::timeout(FORMAT_WAIT, self.regions.pages_ready(resource)).await;
@@ -254,8 +258,8 @@ impl Stores {
             .await;
     }
 
-    /// Has the regions change to format 6, and waits for that. If they cannot, only the first
-    /// callers wait in vain.
+    /// Asks the regions to change to format 6, which durable calls need, and fails unless they have
+    /// changed. The wait happens once for each scope, so after a timeout later callers do not wait.
     pub(super) async fn allow_calls(&self, resource: &ResourceId) -> Result<(), SaveError> {
         let is_global = resource.scope == Scope::Global;
         self.calls_waits[usize::from(is_global)]
