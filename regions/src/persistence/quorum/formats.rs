@@ -1,7 +1,8 @@
 //! Finds out whether all regions write format 4, or format 6 (K18).
 //!
-//! The first node that sees this stores a proof in the regions. So a node that starts while a
-//! region is down learns it too, and the regions keep older nodes from the leases of global names.
+//! The first node that sees all regions write a format stores a *proof* in them: an empty shard
+//! with a reserved name. From the proof, a node learns the answer even while a region is down. A
+//! region with the proof also refuses the leases of global names to nodes of older releases.
 
 use std::sync::{Arc, Once, Weak};
 
@@ -17,7 +18,7 @@ use crate::records::{RecordOp, RecordReply, ShardOp, ShardRead, format_proof};
 
 use super::store::{QuorumStore, READY_PAUSE, Shared};
 
-/// The question about one format for the names of one scope, which is asked on first use.
+/// The check whether the regions of one scope write one format. It starts on first use.
 pub(super) struct FormatQuestion {
     asked: Once,
     is_written: watch::Sender<bool>,
@@ -39,7 +40,8 @@ impl QuorumStore {
         self.watch_format(shard, FormatVersion::PAGES)
     }
 
-    /// Returns the answer for one of the [barring](FormatVersion::BARRING) formats.
+    /// Returns a channel that becomes true once all regions of the shard write `format`, which must
+    /// be one of the formats that [bar older nodes](FormatVersion::BARRING) from leases.
     pub(crate) fn watch_format(
         &self,
         shard: &ResourceId,

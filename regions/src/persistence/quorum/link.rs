@@ -14,16 +14,16 @@ use crate::lease::{Binding, Distance, OPS_MAX, Refusal, RegionSet, STATE_BYTES_M
 use crate::records::{OpAnswer, RecordAnswer, RecordOp, RecordReply, RecordRequest};
 use crate::rpc::RemoteRegions;
 
-/// The most requests of one kind that are under way, beside those on the wire. Fewer make larger
-/// batches, and longer waits.
+/// The most requests under way for each queue, plus an allowance for the distance to the region
+/// (`Distance::on_the_wire`). A lower limit makes larger batches, but longer waits.
 const REQUESTS_MAX: usize = 4;
-/// The most bytes of operations of one kind that wait. Further ones fail at once.
+/// The most bytes of operations that wait in one queue. Further operations fail at once.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 
-/// Takes the answer to an operation; `None` if there is none.
+/// A callback for the answer to an operation. It gets `None` if no answer has arrived.
 pub(super) type OnAnswer = Box<dyn FnOnce(Option<OpAnswer>) + Send>;
 
-/// The way to one region.
+/// The queues of operations for one region. Tasks called senders empty them in batches.
 pub(super) struct RegionLink {
     region: RegionName,
     remotes: Arc<RemoteRegions>,
@@ -91,7 +91,7 @@ impl RegionLink {
         }
         queue.bytes += waiting.op.size();
         queue.waiting.push_back(waiting);
-        // A sender that has not begun yet takes this operation too.
+        // If other operations wait already, the sender that takes them takes this one too.
         if queue.waiting.len() == 1 || queue.senders == 0 {
             self.add_sender(&mut queue, is_write);
         }
@@ -111,7 +111,8 @@ impl RegionLink {
     }
 
     async fn send_all(self: Arc<Self>, is_write: bool, not_before: Option<Instant>) {
-        // Otherwise a burst would use up all requests, and its rest would wait for a round trip.
+        // Space the requests out. Otherwise the start of a burst would use up all allowed requests,
+        // and the rest of the burst would wait for a whole round trip.
         if let Some(at) = not_before.filter(|at| *at > Instant::now()) {
             tokio::time::sleep_until(at).await;
         }
@@ -137,7 +138,8 @@ impl RegionLink {
         }
     }
 
-    /// Returns the operations of the next request. Without any, the sender must end.
+    /// Returns the operations of the next request. On `None` the sender must end, because it is no
+    /// longer counted in `senders`.
     fn next_batch(self: &Arc<Self>, is_write: bool) -> Option<Vec<Waiting>> {
         let mut queue = self.queue(is_write);
         let Some(binding) = queue.waiting.front().map(|it| it.binding) else {

@@ -4,7 +4,7 @@
 //! - `shard`: drives the holder of one shard.
 //! - `search`: asks whether a shard exists.
 //! - `link`: carries the operations of all shards to one region, in batches.
-//! - `formats`: finds out whether all regions write format 4.
+//! - `formats`: finds out whether all regions write format 4, or format 6.
 
 mod formats;
 mod link;

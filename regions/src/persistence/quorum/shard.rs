@@ -1,6 +1,7 @@
 //! An open shard: drives its [`ShardHolder`].
 //!
-//! Callers and links take their steps under a lock. One task keeps the deadlines.
+//! Callers and links pass their inputs to that state machine directly, under a mutex. One
+//! background task handles its timeouts.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -28,18 +29,18 @@ struct Driver {
     store: QuorumStore,
     /// `None` when the shard is closed.
     open: Mutex<Option<Open>>,
-    /// Tells the task of an earlier deadline, or of the end.
+    /// Wakes the background task when the next deadline changes or the shard is closed.
     changed: Notify,
 }
 
 struct Open {
     holder: ShardHolder,
-    /// The callers that wait. A load has its key.
+    /// The callers that wait for a result. A load also has its key here, to create the `Pin`.
     callers: HashMap<RecordTicket, (oneshot::Sender<Completed>, Option<String>)>,
     last_ticket: RecordTicket,
 }
 
-/// Keeps a loaded record in the holder.
+/// Keeps a loaded record in the `ShardHolder`, so that a repair cannot choose another one (K9).
 struct Pin(Weak<Driver>, String);
 
 impl QuorumShard {
@@ -110,7 +111,8 @@ impl Driver {
                 }
             }
         }
-        // A link that refuses, and a pin that nobody takes, come back here at once.
+        // Unlock first, to avoid a deadlock: a full link calls back at once, and a pin whose caller
+        // has gone is dropped below. Both lock `open` again.
         drop(guard);
         for (region, binding, op, tag) in sends {
             let driver = Arc::downgrade(self);
@@ -195,7 +197,7 @@ impl ShardStore for QuorumShard {
     }
 
     fn save_many(&self, records: Vec<(String, Option<Record>)>) -> Storing<()> {
-        // Deletes have pages of their own, which a full region takes too.
+        // Deletes go into separate pages, because a full region still accepts a page of deletes.
         let (deleted, saved): (Vec<_>, _) = records.into_iter().partition(|it| it.1.is_none());
         let mut saves = Vec::new();
         for mut rest in [deleted, saved].map(|it| it.into_iter().peekable()) {

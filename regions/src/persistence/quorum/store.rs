@@ -55,9 +55,9 @@ pub(super) struct Shared {
     remotes: [Arc<RemoteRegions>; 3],
     /// The links to each region that has ever voted.
     links: Mutex<BTreeMap<(RegionName, Traffic), Arc<RegionLink>>>,
-    /// Set when the regions keep records: for regional names, then for global ones.
+    /// Set when the regions write format 2. Index 0 is for regional names, 1 for global ones.
     ready: [OnceCell<()>; 2],
-    /// The same for format 4.
+    /// Whether the regions write format 4 (index 0) and format 6 (1), each by scope as in `ready`.
     pub(super) formats: [[FormatQuestion; 2]; 2],
     budget: RepairBudget,
     backlog: Mutex<BTreeMap<RegionName, u64>>,
@@ -91,7 +91,8 @@ impl QuorumStore {
         Arc::clone(&self.0.remotes[0])
     }
 
-    /// Notes a common configuration. The regions name later ones in their answers.
+    /// Adopts a configuration of the regions, if it is newer than the known one. The store also
+    /// learns newer configurations from the regions' answers.
     pub(crate) fn adopt(&self, config: &RegionSet) {
         adopt(&self.0.config, config);
     }
@@ -109,7 +110,7 @@ impl QuorumStore {
             .await;
     }
 
-    /// Returns the regions that this node repairs, each with the records that are left to compare.
+    /// Returns the regions that this node repairs, each with the number of records left to compare.
     pub(crate) fn backlog(&self) -> BTreeMap<RegionName, u64> {
         self.0.backlog.lock().clone()
     }
@@ -126,8 +127,8 @@ impl QuorumStore {
         }
     }
 
-    /// Asks the regions. One with a global shard proves that all have once been ready, so a region
-    /// that is down keeps no new name from its records.
+    /// Returns whether all regions can store records. A global shard in any region proves this,
+    /// because none is created earlier. So a new name need not wait for a region that is down.
     async fn have_records(&self, shard: &ResourceId) -> bool {
         let voters = self.voters(shard).await;
         let asks = voters.into_iter();
@@ -262,7 +263,8 @@ impl RecordStore for QuorumStore {
         let (near, timing) = (self.0.own.clone(), self.0.timing);
         let holder = ShardHolder::new(shard.clone(), epoch, near, timing);
         let holder = holder.with_budget(self.0.budget.clone());
-        // The regions must have the proof before one of them is down.
+        // Start the check for format 4 now: its proof can first be stored only after all regions
+        // have answered, and one of them may be down by the time that rows are needed.
         self.watch_pages(shard);
         Arc::new(QuorumShard::open(self.clone(), holder))
     }
