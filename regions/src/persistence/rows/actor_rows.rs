@@ -19,14 +19,15 @@ pub(super) struct ActorRows {
     pub(super) owner: Arc<str>,
 }
 
-/// Keeps the cleaner from the spaces of a write, from its call to the end of its future. By then
-/// the store has the write and orders it before all later ones, or will never get it.
+/// Keeps the cleaner from dropping the spaces of a write until the write's future ends. By then the
+/// store either has the write and orders it before the cleaner's deletes, or will never get it.
 struct WriteGuard {
     host: Arc<dyn RowHost>,
     number: u64,
 }
 
-/// Keeps the cleaner from the new spaces of a restore, and has them reviewed when it is dropped.
+/// Keeps the cleaner from dropping the spaces that a restore fills. Dropping this guard asks for a
+/// review, which removes the spaces if the restore has failed.
 pub(super) struct ReservedSpaces(WriteGuard, Arc<str>);
 
 impl ActorRows {

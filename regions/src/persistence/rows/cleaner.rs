@@ -4,7 +4,8 @@
 //! in use -- a review finds it unnamed or ended --> dropped -- no copy has an entry --> gone
 //! ```
 //!
-//! A space has a row in both states, so any later holder goes on from the store alone.
+//! A space in use has a space row, and a dropped space has a dropped row. So a later holder finds
+//! all unfinished work in the store.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,10 +30,11 @@ use super::encoding::{
 use super::host::RowHost;
 use super::layout::deletes;
 
-/// The pause before each pass, in which the spaces of an actor that drops many gather. It doubles
-/// while passes leave work undone.
+/// The pause before each pass, so that one pass handles many spaces that an actor drops in quick
+/// succession. The pause doubles while passes leave work undone.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(16));
-/// The longest time between two lists. A row that an earlier holder left in doubt may appear late.
+/// The longest time between two listings of the agenda. The listing is repeated because a row that
+/// an earlier holder left in doubt may appear late.
 const LIST_INTERVAL: Duration = Duration::from_mins(10);
 /// The space rows in one page of the agenda.
 const AGENDA_ROWS: u16 = 64;
@@ -44,9 +46,10 @@ const PAGES_MAX: usize = 4;
 /// The only task that deletes spaces under a lease. Its flags publish no other memory.
 pub(in crate::persistence) struct RowCleaner {
     host: Arc<dyn RowHost>,
-    /// Tells that the store may have a dropped space.
+    /// Notified when the store may have a dropped space.
     dropped: Notify,
-    /// Whether the entries of some dropped space may not have been deleted even once.
+    /// Whether there may be a dropped space whose entries no pass has deleted yet. If so, `finish`
+    /// deletes entries even while a region is down.
     is_behind: AtomicBool,
 }
 
@@ -82,12 +85,12 @@ impl RowCleaner {
         }
     }
 
-    /// Reviews the owners of the space rows that are due, if it is time for a list.
+    /// Reviews the owners of the space rows that are due, if it is time to list the agenda.
     async fn follow_agenda(&self) -> Result<(), SaveError> {
         let rows = self.host.rows();
         let (passed, mut after) = (rows.clock.passed(), None);
         let list_at = rows.work().list_at;
-        // A list that is further off was planned before the time went back.
+        // If `list_at` is more than one interval ahead, the clock has gone back, so list now.
         if passed < list_at && list_at <= passed.after(LIST_INTERVAL) {
             return Ok(());
         }
@@ -121,7 +124,8 @@ impl RowCleaner {
                 self.is_behind.store(true, Ordering::Relaxed);
                 self.dropped.notify_one();
                 self.host.rows().review(&owner);
-                // A store that fails at once must not be asked for all owners in each second.
+                // Without this pause, a store that fails at once would be asked about every owner
+                // once a second.
                 sleep(BACKOFF.peek()).await;
             }
         };
@@ -138,11 +142,13 @@ impl RowCleaner {
         if spaces.is_empty() && written.is_empty() {
             return Ok(());
         }
-        // A restore may have begun during the list, and may end while the state is read.
+        // Check the writes again: a restore may have begun while the spaces were listed, and may
+        // end while the state is read. Its spaces must not be taken for unused ones.
         written.extend(rows.written_spaces(owner));
         // The state is read after the list. An earlier state might not name a new space yet.
         let mut state = self.host.confirmed_state(owner).await?;
-        // A restore fills its spaces first, so a record that is in doubt may name them (B7).
+        // A restore fills its spaces before it saves the record. If that save is in doubt, a record
+        // that names these spaces could still appear, which `final_state` rules out (B7).
         let is_doubtful = |id: SpaceId| {
             is_restored(id)
                 && !written.contains(&id)
@@ -166,7 +172,7 @@ impl RowCleaner {
             }
         }
         self.drop_spaces(&unused).await?;
-        // A row that is not renewed, as in a full store, is due at the next list.
+        // A failure, as in a full store, is harmless: the rows are still due at the next listing.
         drop(self.host.write(renewed).await);
         Ok(())
     }
@@ -186,7 +192,7 @@ impl RowCleaner {
     }
 
     async fn drop_spaces(&self, spaces: &[SpaceRow]) -> Result<(), SaveError> {
-        // These rows are empty, so a full store takes them.
+        // Dropped rows have no value, so even a full store accepts them.
         let dropped = |it: &SpaceRow| (dropped_key(it.id), Some(row_record(Bytes::new())));
         if !Mutation::DropsSpaceRowEarly.is_planted() {
             self.host
@@ -219,12 +225,14 @@ impl RowCleaner {
         }
     }
 
-    /// Deletes the last row of each dropped space that is empty. Returns whether all were empty.
+    /// Deletes the entries of each dropped space, and its dropped row once no copy of the store has
+    /// an entry. Returns whether no dropped space remains.
     async fn finish(&self, is_behind: bool) -> Result<bool, SaveError> {
         let (mut rest, mut is_done) = (Some(range_of(DROPPED)), true);
         while let Some(range) = rest {
             let page = self.host.range(range.clone()).await?;
-            // While a region is away, dropped spaces pile up, and none of them can be finished.
+            // While a region is down, no space can be proved empty and dropped spaces pile up. Stop
+            // early instead of reading them all in vain.
             if !page.is_everywhere && !is_behind && !self.has_all_copies().await? {
                 return Ok(page.records.is_empty() && page.last.is_none() && is_done);
             }
@@ -242,7 +250,8 @@ impl RowCleaner {
         Ok(is_done)
     }
 
-    /// Returns whether all copies of the store are up to date. It asks for a range without writes.
+    /// Returns whether all copies of the store are up to date. It reads an unused range, because a
+    /// write under way in the range would make `is_everywhere` false.
     async fn has_all_copies(&self) -> Result<bool, SaveError> {
         let unused = range_of(&row_key(SpaceId(0), &[]));
         Ok(self.host.range(unused).await?.is_everywhere)

@@ -7,8 +7,9 @@
 //! "s" hash(owner) space   end:u64 owner       a space row; it expires when its review is due
 //! "i", "k", "m"           see `indexes/encoding.rs`
 //! ```
-//! A number has seven bits in each character, so a space has 19 and begins below U+0004. Each byte
-//! of an entry's key is the character of that number, which keeps the order, and the size of ASCII.
+//! Numbers are written with seven bits in each character, so a space id takes 19 characters, of
+//! which the first is below U+0004. Each byte of an entry's key becomes the character with that
+//! code point, which preserves the order of keys and does not enlarge ASCII keys.
 
 use std::time::Duration;
 
@@ -23,20 +24,20 @@ const SPACE_DIGITS: usize = 19;
 const OWNER_DIGITS: usize = 10;
 /// The start of the keys of all dropped spaces.
 pub(super) const DROPPED: &str = "d";
-/// A character that is greater than each one in a key.
+/// A character that is greater than every character in a key.
 const END: char = '\u{100}';
 /// The time between two reviews of a space.
 const REVIEW_INTERVAL: Duration = Duration::from_hours(24);
-/// The time for which a space outlasts its end, so that the clock of its actor may be behind.
+/// The time for which a space is kept after its end, because its actor's clock may be behind.
 const END_MARGIN: Duration = Duration::from_mins(10);
 
 /// The row by which a holder finds a space and its owner.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct SpaceRow {
     pub(super) id: SpaceId,
-    /// The key of the actor. That of a singleton is empty.
+    /// The key of the actor; empty for a singleton.
     pub(super) owner: String,
-    /// The last time that there is, for a space without an end.
+    /// The time at which the space expires; `u64::MAX` if it never does.
     pub(super) end: WallTime,
 }
 
@@ -73,8 +74,8 @@ impl SpaceRow {
     }
 }
 
-/// Returns the shard in which the regions keep the rows of a shard or a singleton. No other records
-/// lie under such a name, because it does not end like the name of a shard.
+/// Returns the shard in which the regions keep the rows of a shard or a singleton. Its name cannot
+/// collide with that of an ordinary shard, which has a different suffix.
 pub(in crate::persistence) fn shard_of_rows(resource: &ResourceId) -> ResourceId {
     let name = resource.name.as_str();
     let suffix = format!(".rows-{:016x}", hash(&[name]));
@@ -85,7 +86,8 @@ pub(in crate::persistence) fn shard_of_rows(resource: &ResourceId) -> ResourceId
     }
 }
 
-/// Returns the number for a space that a restore fills. Its lowest 32 bits are zero.
+/// Returns the id for a space that a restore fills. Its lowest 32 bits are zero, so that the
+/// cleaner can recognise it (B7).
 #[cfg(feature = "admin")]
 pub(crate) fn restored_space(random: [u64; 2]) -> SpaceId {
     SpaceId((u128::from(random[0]) << 64 | u128::from(random[1])) << 32)
@@ -114,7 +116,7 @@ pub(in crate::persistence) fn row_record(bytes: Bytes) -> Record {
     }
 }
 
-/// Returns the start of the keys of an owner's space rows. Another owner may have the same.
+/// Returns the key prefix of an owner's space rows. It is a hash, so two owners may share it.
 pub(super) fn owner_prefix(owner: &str) -> String {
     let hash = digits(hash(&[owner]).into(), OWNER_DIGITS);
     std::iter::once('s').chain(hash).collect()

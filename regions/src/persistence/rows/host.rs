@@ -15,22 +15,22 @@ use super::lease_rows::{LeaseRows, RowRequest};
 /// The stores of the rows, with the guard that keeps a move from replacing them.
 pub(super) type EnteredRows<'a> = (Option<RwLockReadGuard<'a, ()>>, Arc<RowLayout>);
 
-/// A shard or a singleton under one lease, which has the records that own some rows.
+/// A shard or a singleton under one lease. It gives access to rows and to their owners' states.
 pub(in crate::persistence) trait RowHost: Send + Sync + 'static {
     fn rows(&self) -> &LeaseRows;
 
     /// Returns the stores, which are opened on first use.
     fn enter_rows(&self) -> BoxFuture<'_, Result<EnteredRows<'_>, SaveError>>;
 
-    /// Returns a confirmed state of an owner that is no older than any which its actor knows to be
-    /// confirmed.
+    /// Returns a confirmed state of an owner. It is at least as new as the last state that the
+    /// owner's actor knows to be confirmed.
     fn confirmed_state<'a>(
         &'a self,
         owner: &'a str,
     ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>>;
 
-    /// As [`confirmed_state`](Self::confirmed_state), and no save that is in doubt can appear
-    /// afterwards.
+    /// Returns the state as [`confirmed_state`](Self::confirmed_state) does, and also ensures that
+    /// no save in doubt can replace that state afterwards.
     fn final_state<'a>(
         &'a self,
         owner: &'a str,

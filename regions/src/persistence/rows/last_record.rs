@@ -10,17 +10,18 @@ pub(crate) struct LastRecord {
     size_without_removals: usize,
 }
 
-/// The facts about a save that only its actor knows. The default is right for any save.
+/// The facts about a save that follow from the actor's previous record. The default is always safe.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct SaveFacts {
-    /// Whether the record names all spaces of the one before it, so that nothing is to clean (T8).
+    /// Whether the record names all spaces of the previous record, so no review is needed (T8).
     pub(in crate::persistence) keeps_spaces: bool,
-    /// Whether the record grows by nothing but removals (T10).
+    /// Whether the record has grown, if at all, only by removals of entries in its tail. A nearly
+    /// full store still accepts such a save (T10).
     pub(in crate::persistence) only_removes: bool,
 }
 
 impl SaveFacts {
-    /// The facts about the rest of a record that is deleted or has expired.
+    /// The facts for saving the part of a record that outlives its deletion or expiry.
     pub(in crate::persistence) const REMOVAL: Self = Self {
         keeps_spaces: false,
         only_removes: true,

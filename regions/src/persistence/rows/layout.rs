@@ -1,7 +1,8 @@
 //! The stores of the rows under one lease, and the work of a move between them (K14).
 //!
-//! As with records, a row that the store lacks during a move is that of the source, and a delete
-//! saves a blank record. Readers need not copy, because a tail covers each row in doubt (T3).
+//! As with records, a row that the new store lacks during a move is read from the source, and a
+//! delete saves a blank record. Unlike with records, readers need not copy: while the write of a
+//! row is in doubt, the tail of the owner's record still has the entry and overrides the row (T3).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,7 +30,8 @@ pub(in crate::persistence) type RowChanges = Vec<(String, Option<Record>)>;
 pub(in crate::persistence) struct RowLayout {
     store: Arc<dyn ShardStore>,
     source: Option<Arc<dyn ShardStore>>,
-    /// Shared by writes, and exclusive from a read of the mover to the write that depends on it.
+    /// Shared by writes. `rewrite` locks it exclusively, so that no write comes between its read of
+    /// some rows and its save of them.
     writes: RwLock<()>,
 }
 
@@ -79,8 +81,9 @@ impl RowLayout {
         Ok(page)
     }
 
-    /// Lists the space rows by the times of their reviews, after deleting the blank records before
-    /// them. The list is empty while blank records must stay.
+    /// Lists the space rows by the times of their reviews. Blank records left by a move come first
+    /// in the agenda, and are deleted here. Returns nothing while there is a source, because the
+    /// blank records must still hide its rows.
     pub(in crate::persistence) async fn agenda(
         &self,
         mut after: Option<(WallTime, String)>,
@@ -108,7 +111,7 @@ impl RowLayout {
         while let Some((source, range)) = self.source.as_ref().zip(rest) {
             let _permit = rows.page_permit().await;
             let page = source.range(range.clone()).await?;
-            // A row that the store shows may be an unconfirmed copy, so it is saved again.
+            // A row that the new store has already may be unconfirmed, so it is saved again.
             self.rewrite(page.records, |own, older| Some(own.or(Some(older))))
                 .await?;
             rest = rest_of(range, page.last);
@@ -116,8 +119,9 @@ impl RowLayout {
         Ok(())
     }
 
-    /// Deletes all rows of a store that no request uses. A row that stayed in one region would keep
-    /// forgotten data, and could come back in place of a later row when the records return.
+    /// Deletes all rows of a store that no request uses. This needs all regions: a row left in one
+    /// would keep deleted data, and could replace a newer row if the shard moves back to this
+    /// store.
     pub(in crate::persistence) async fn clear(
         store: &dyn ShardStore,
         rows: &LeaseRows,
@@ -167,7 +171,8 @@ pub(super) fn deletes(records: Vec<(String, Record)>) -> RowChanges {
     records.into_iter().map(|(key, _)| (key, None)).collect()
 }
 
-/// Lays a page of the store over that of the source, as far as both cover the range.
+/// Merges a page of the new store with a page of the source. The new store's rows win, and the
+/// result covers only the part of the range that both pages cover.
 fn merged(range: &KeyRange, own: RecordPage, older: RecordPage) -> RecordPage {
     let order = |a: &String, b: &String| range.order(a, b);
     let mut last = own.last.into_iter().chain(older.last).min_by(order);

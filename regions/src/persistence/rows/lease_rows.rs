@@ -17,14 +17,15 @@ use crate::persistence::Stores;
 use crate::records::WallTime;
 use crate::report::ActorProblem;
 
-/// The most owners that wait for a review. The agenda brings the others within a day.
+/// The most owners that wait for a review. Further owners are reviewed when their space rows are
+/// due, within a day.
 const REVIEWS_MAX: usize = 16_384;
-/// Requests are a problem in the status when all of a kind have failed for so long.
+/// The time for which all reads, or all writes, must fail before the status reports a problem.
 const FAILING_MIN: Duration = Duration::from_secs(10);
 
-/// The rows of one shard or singleton under one lease. They cost no request until they are wanted.
+/// The rows of one shard or singleton under one lease. Their stores are opened only when needed.
 pub(crate) struct LeaseRows {
-    /// Weak, because a ref to an actor may keep its store for longer than the node runs.
+    /// Weak, because an `ActorRef` may keep this value alive after the node has stopped.
     pub(super) stores: Weak<Stores>,
     pub(super) resource: ResourceId,
     pub(super) clock: ClusterTime,
@@ -44,7 +45,7 @@ pub(super) struct RowWork {
     pub(super) reviews: BTreeSet<String>,
     /// The time at which the cleaner lists the agenda.
     pub(super) list_at: WallTime,
-    /// The owner and the spaces of each write of an actor that has not ended, by its number.
+    /// The owner and the spaces of each write under way, by the number of its `WriteGuard`.
     pub(super) writes: BTreeMap<u64, (Arc<str>, BTreeSet<SpaceId>)>,
     /// For each kind of request, the time of the first failure since the last success.
     failing_since: [Option<Instant>; 2],
@@ -78,7 +79,8 @@ impl LeaseRows {
         }
     }
 
-    /// Returns whether each later holder of the lease can read entries (K18).
+    /// Returns whether rows may be used: all regions write format 4, so every later holder of the
+    /// lease can read them (K18).
     pub(in crate::persistence) fn is_ready(&self) -> bool {
         let stores = self.stores.upgrade();
         stores.is_some_and(|it| it.regions.has_pages(&self.resource))
@@ -148,7 +150,7 @@ impl LeaseRows {
         permits.acquire_owned().await.ok()
     }
 
-    /// Tells the status of requests that keep failing.
+    /// Notes the result of a request, and reports a problem in the status if requests keep failing.
     pub(super) fn note_result(&self, kind: RowRequest, error: Option<&SaveError>) {
         let since = {
             let since = &mut self.work().failing_since[kind as usize];

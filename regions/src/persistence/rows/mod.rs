@@ -1,14 +1,25 @@
-//! The rows of actors: records in a second shard, under the lease of their owners.
+//! The data that actors keep outside of their records. It is stored as the records of a second
+//! shard, which is written under the same lease as the actors' own records.
 //!
 //! - `encoding`: the keys and records of that shard.
 //! - `layout`: reads and writes rows while they are in one store or two, and moves them.
 //! - `lease_rows`: the state that all users of the rows under one lease share.
 //! - `host`: requests under a lease, for the keys of a `shard` or for a `singleton`.
 //! - `actor_rows`: the rows as the framework sees them.
-//! - `cleaner`: deletes the spaces that their owners have dropped (T8).
+//! - `cleaner`: deletes the spaces that their owners no longer use (T8).
 //! - `last_record`: compares each save of an actor with the one before.
 //!
-//! The rules T1 to T10 are in `docs/internals/tables.md`.
+//! # Terms
+//!
+//! - An *entry* is a key with a value, such as an item of a table or an unsent message.
+//! - A save puts the changed entries into the *tail*, a part of the actor's record. Later each
+//!   entry is written as a *row*, a record of its own, and leaves the tail.
+//! - A *space* is a random number that prefixes the keys of a group of entries. Its *owner* is the
+//!   actor whose record *names* (lists) the space. A *space row* stores the owner of a space.
+//! - In a *review*, the cleaner compares the space rows of an owner with the owner's record. It
+//!   *drops* each unused space, by replacing the space row with a *dropped row*.
+//!
+//! The rules T1 to T14 are in `docs/internals/tables.md`.
 
 mod actor_rows;
 mod cleaner;

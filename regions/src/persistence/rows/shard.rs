@@ -39,7 +39,8 @@ impl RowHost for ShardRecords {
                     return Ok((Some(gate), Arc::clone(rows)));
                 }
                 drop(gate);
-                // The mover first saves a marker that tells later holders of the rows.
+                // Ask the mover to open the rows. It first notes in the marker that the shard has
+                // rows, so that later holders open them too.
                 self.rows().want();
                 changed.await;
             }

@@ -1,7 +1,8 @@
 //! The rows of a singleton. They always lie in the regions, as its state does.
 //!
-//! A singleton has no marker. Its rows are opened when its state names some. To find those that a
-//! crash has left behind, the holder also asks the regions once, some time after its start.
+//! A singleton has no marker that could say whether it has rows, so they are opened when its state
+//! names a space with rows. To find rows that a crash has left behind, the holder also asks the
+//! regions once, after `SEARCH_DELAY`.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -44,7 +45,8 @@ pub(crate) struct SingletonRows {
     layout: OnceLock<Option<Arc<RowLayout>>>,
     /// Numbers the loads and saves. It publishes no other memory.
     requests: AtomicU64,
-    /// The cleaner cannot load the state, because a load ends the saves of the running actor.
+    /// The last confirmed state, kept for the cleaner. The cleaner cannot load the state itself,
+    /// because a load ends the saves of the running actor.
     confirmed: watch::Sender<Option<ConfirmedState>>,
 }
 
@@ -89,7 +91,8 @@ impl SingletonRows {
         RowCleaner::run(Arc::clone(&self) as _).await;
     }
 
-    /// Completes if an earlier holder has had rows. A singleton that has never saved asks nobody.
+    /// Completes only if an earlier holder has opened the rows. The regions are not asked if the
+    /// singleton has never saved.
     async fn find_rows(&self, replica: OwnReplica) {
         let resource = &self.rows.resource;
         tokio::time::sleep(SEARCH_DELAY).await;
@@ -154,7 +157,7 @@ impl StateRows for SingletonRows {
     }
 
     fn of_actor(self: Arc<Self>) -> Arc<dyn RowStore> {
-        // This begins the question for the format, before the actor's entries have grown.
+        // This call starts the check for format 4, so the answer is known before rows are needed.
         self.rows.is_ready();
         let (host, owner) = (self as _, Arc::default());
         Arc::new(ActorRows { host, owner })
@@ -227,7 +230,7 @@ impl BackupSource for SingletonRows {
         snapshot
     }
 
-    /// Returns nothing, because each backup snapshot keeps the state.
+    /// Returns an empty page, because `mark_snapshot` has put the only record into the snapshot.
     fn records_from(self: Arc<Self>, _: String, _: WallTime) -> Storing<RecordPage> {
         Box::pin(ready(Ok(RecordPage::default())))
     }
