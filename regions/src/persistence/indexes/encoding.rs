@@ -8,7 +8,7 @@
 //! "m"                             a `FillRecord`               the indexes that are complete
 //! position = key NUL actor's key NUL salt                      see `records/clustered.rs`
 //! ```
-//! Each byte of an encoded key is the character of that number, which keeps the order.
+//! Each byte of an encoded key becomes the character with that code point, preserving the order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,15 +27,17 @@ use crate::records::{CLUSTERED_END_BYTES, Record, clustered};
 pub(super) const LISTS: &str = "k";
 pub(super) const LISTS_END: &str = "l";
 pub(super) const FILL_KEY: &str = "m";
-/// The size of the largest list. During a change, one record has the keys of two lists.
+/// The size limit of a list. During an update, one record must fit the keys of both the old list
+/// and the new one.
 const LIST_BYTES_MAX: usize = 384 << 10;
 
 /// The hash of the name, the version and the types of an index. Any change makes another index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct IndexId(pub(crate) u64);
 
-/// The rows of one key in all indexes, by their keys without that of the actor. A row without
-/// values is changing: it may be missing, or have any values (X3).
+/// The rows of one actor in all indexes. The map's keys are the rows' keys, cut off before the
+/// actor's key. An empty value means that the row is being changed, so the stored row may be
+/// missing or have any values (X3).
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct RowList {
     rows: BTreeMap<String, Vec<u8>>,
@@ -46,7 +48,8 @@ pub(super) struct RowList {
 pub(super) struct FillRecord {
     pub(super) epoch: Epoch,
     pub(super) filled: BTreeSet<IndexId>,
-    /// Whether the last pass began when no earlier save could still appear, and left no other rows.
+    /// Whether no further pass is needed: the last pass began when no save of an earlier holder
+    /// could still appear, and left only rows of the indexes in `filled`.
     pub(super) is_final: bool,
 }
 
@@ -58,7 +61,8 @@ impl IndexId {
         Self(hash(&[name, &version.to_string(), schema]))
     }
 
-    /// Returns the id that a fill record has once its rows show the converted states of a shape.
+    /// Returns the id that is added to the fill record once the states of this earlier shape have
+    /// been indexed in their converted form.
     pub(crate) fn of_conversion(shape: u64) -> Self {
         Self(hash(&["from", &shape.to_string()]))
     }
@@ -79,8 +83,8 @@ impl RowList {
         format!("{LISTS}{actor}")
     }
 
-    /// Adds the rows of one index, unless the list would get too large. The error continues a
-    /// sentence about the index.
+    /// Adds the rows of one index, unless the list would get too large. The error is worded to
+    /// follow the name of the index.
     pub(super) fn add(&mut self, index: IndexId, rows: Rows) -> Result<(), String> {
         let row = |(key, values): (Vec<u8>, _)| (index.prefix() + &key_start(&key), values);
         let rows = rows.into_iter().map(row).collect();
@@ -91,8 +95,8 @@ impl RowList {
         Ok(())
     }
 
-    /// Returns whether an update that was cut short has left the keys of two large lists. A record
-    /// may have no room for those of a third.
+    /// Returns whether an interrupted update has left the list above its limit, with both the old
+    /// and the new keys. The record may then have no room for the keys of a further update.
     pub(super) fn is_overfull(&self) -> bool {
         bytes_of(&self.rows) > LIST_BYTES_MAX
     }
@@ -137,7 +141,7 @@ fn bytes_of(rows: &BTreeMap<String, Vec<u8>>) -> usize {
     rows.iter().map(|(key, it)| key.len() + it.len()).sum()
 }
 
-/// Adds an archive to the values that one actor has under one key.
+/// Appends a serialized value to the values that one actor has under one index key.
 pub(crate) fn push_value(values: &mut Vec<u8>, archive: &[u8]) {
     values.extend((archive.len() as u32).to_le_bytes());
     values.extend(archive);
@@ -160,7 +164,7 @@ pub(crate) fn key_start(key: &[u8]) -> String {
     key.iter().copied().map(char::from).chain(['\0']).collect()
 }
 
-/// Undoes [`IndexId::position`]. `decode` takes a key off its input.
+/// Undoes [`IndexId::position`]. `decode` must consume the index key at the start of its input.
 pub(crate) fn split_position<K>(
     position: &str,
     decode: impl FnOnce(&mut &[u8]) -> Option<K>,

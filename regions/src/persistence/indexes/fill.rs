@@ -27,12 +27,14 @@ use crate::report::ActorProblem;
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
 const PASSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(10));
 const PASS_PAUSE_MIN: Duration = Duration::from_secs(5);
-/// The time for which a holder without indexes leaves their rows, as during an upgrade.
+/// The time that a holder without indexes waits before it deletes index rows. During an upgrade,
+/// the next holder may need them again.
 const REMOVAL_DELAY: Duration = Duration::from_mins(10);
-/// The looks at the regions before a pass, while a new holder still compares them, and their pause.
+/// The most checks before a pass whether all regions are up to date, and the pause between them.
+/// One check is not enough, because a new holder may still be comparing the regions.
 const LOOKS: usize = 4;
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
-/// The time from which the status names a fill.
+/// The duration of a pass after which the status reports an unfilled index.
 const REPORTED_AFTER: Duration = Duration::from_secs(10);
 
 /// The fill record of this holder, and the indexes that have failed since the last pass began.
@@ -68,7 +70,7 @@ impl ShardRecords {
         }
         let is_trusted =
             |it: &FillRecord| Some(it.epoch) == previous || Mutation::TrustsAnyFill.is_planted();
-        // A new conversion changes the rows of states that no save has changed.
+        // A new conversion can change the rows of a state without any save, so it needs a pass.
         let last = stored.filter(|it| is_trusted(it) && it.filled.is_superset(&conversions));
         let record = FillRecord {
             epoch,
@@ -94,7 +96,8 @@ impl ShardRecords {
         }
     }
 
-    /// Makes a pass if that can complete an index, or make the fill final. Returns whether it is.
+    /// Makes a pass if that can complete an index or make the fill record final. Returns whether
+    /// the fill record is final.
     async fn advance_fill(&self, wanted: &BTreeSet<IndexId>) -> bool {
         let mut fill = self.indexes.fill.lock().await;
         let Some(Fill { record, failed }) = fill.as_mut().filter(|it| !it.record.is_final) else {
@@ -123,7 +126,8 @@ impl ShardRecords {
         record.is_final
     }
 
-    /// Tells readers and later holders that these indexes miss a state, before they do.
+    /// Marks indexes as incomplete, for readers and later holders. Call this before removing the
+    /// rows of a state whose function fails, or a reader could take a partial index for complete.
     pub(super) async fn note_incomplete(
         &self,
         indexes: BTreeSet<IndexId>,
@@ -147,7 +151,7 @@ impl ShardRecords {
         decode(stored.await?.pop().flatten())
     }
 
-    /// Tells the readers, and then the next holder.
+    /// Tells the readers which indexes are filled, then stores the fill record for the next holder.
     async fn publish_fill(&self, fill: &FillRecord) {
         self.indexes.filled.send_replace(Some(fill.filled.clone()));
         let (host, is_empty): (&dyn RowHost, _) = (self, fill.is_final && fill.filled.is_empty());
@@ -158,7 +162,8 @@ impl ShardRecords {
         .await;
     }
 
-    /// Returns whether no save of an earlier holder can still appear.
+    /// Waits briefly until all copies of the store are up to date, and returns whether they are. If
+    /// so, no save of an earlier holder can still appear.
     async fn awaits_all_copies(&self) -> bool {
         for _ in 0..LOOKS {
             if self.has_all_copies().await {
@@ -193,7 +198,7 @@ impl ShardRecords {
         }
     }
 
-    /// Updates the keys of one page. Returns the last key that it covers, unless it has all.
+    /// Updates the keys of one page. Returns the last key covered; `None` if no page follows.
     async fn update_page(&self, from: &str) -> Result<Option<String>, SaveError> {
         let _permit = self.backend.rows().page_permit().await;
         let host: &dyn RowHost = self;

@@ -1,9 +1,19 @@
-//! The indexes of one shard: rows that follow the states of its keys, beside the rows of tables.
+//! The indexes of one shard: rows that are computed from the states of its actors, and stored
+//! beside the rows of tables.
 //!
-//! - `encoding`: the keys and records of these rows, and the writes from one list to another.
+//! - `encoding`: the keys and records of these rows, and the writes that replace an actor's rows.
 //! - `update`: brings the rows of some keys up to date.
 //! - `fill`: does that for all keys, and knows which indexes are complete.
 //! - `pages`: reads a range of one index.
+//!
+//! # Terms
+//!
+//! - The *function* of an index computes index keys and values from an actor's state.
+//! - The *position* of a row orders it in its index: by the index key, then by the actor's key.
+//! - The *list* of an actor records all its index rows, so that an update can find the old ones.
+//! - A *pass* updates the rows of all actors of the shard.
+//! - An index is *filled*, or complete, when it has the rows of all actors. The shard's *fill
+//!   record* stores which indexes are filled, and is *final* when no further pass is needed.
 //!
 //! The rules X1 to X6 are in `docs/internals/indexes.md`.
 
@@ -29,7 +39,8 @@ use crate::records::Record;
 
 /// The most keys of a shard whose changes are written at once.
 const UPDATES_MAX: usize = 256;
-/// The most rows of one actor in one index, their most bytes, and the longest encoded key.
+/// The limits for one actor in one index: the number of rows, their total size, and the size of an
+/// encoded index key.
 const ROWS_MAX: usize = 256;
 const ROW_BYTES_MAX: usize = 32 << 10;
 const KEY_BYTES_MAX: usize = 528;
@@ -44,7 +55,7 @@ type MakeRows = dyn Fn(&StoredState) -> Result<Rows, String> + Send + Sync;
 pub(crate) struct IndexFunction {
     pub(crate) name: &'static str,
     pub(crate) id: IndexId,
-    /// Stand for the earlier types of the state that this program converts (X5).
+    /// One id for each earlier type of the state that this program converts (X5).
     pub(crate) conversions: Vec<IndexId>,
     pub(crate) rows: Arc<MakeRows>,
 }
@@ -56,13 +67,14 @@ pub(super) struct IndexProgress {
     updates: Semaphore,
     /// The indexes that have the rows of all keys; `None` until that is known.
     filled: watch::Sender<Option<BTreeSet<IndexId>>>,
-    /// `None` until the fill record is read. Locked while that is written.
+    /// `None` until the fill record has been read. Locked while the fill record is written.
     fill: tokio::sync::Mutex<Option<Fill>>,
     /// Some keys for which the function of an index fails.
     failing: Mutex<BTreeSet<String>>,
-    /// Tells that a pass is needed, or may now succeed.
+    /// Notified when a pass is needed, or may now succeed.
     pass_wanted: Notify,
-    /// Tells that a record has got a change which neither an actor nor a courier knows of.
+    /// Notified when an expiry has put a change of an index into a record's outbox. No actor or
+    /// courier knows of that change yet.
     unattended: Notify,
 }
 
@@ -87,7 +99,7 @@ impl IndexProgress {
 }
 
 impl IndexFunction {
-    /// Returns the rows of a state. The error continues a sentence about the index.
+    /// Returns the rows of a state. The error is worded to follow the name of the index.
     fn rows_of(&self, state: Option<&StoredState>) -> Result<Rows, String> {
         let rows = state.map_or_else(|| Ok(Rows::new()), &*self.rows)?;
         let bytes: usize = rows.iter().map(|(key, it)| key.len() + it.len()).sum();
@@ -113,8 +125,8 @@ impl ShardRecords {
         self.has_indexes() && self.rows_differ(state_of(record).as_ref(), None)
     }
 
-    /// Returns a record that is saved without its actor, such that the indexes follow it (X1). The
-    /// caller must have its outbox delivered.
+    /// Adds a change of the indexes to the outbox of a record that is saved without its actor (X1).
+    /// The caller must have the outbox delivered, which updates the rows.
     pub(crate) fn with_index_change(&self, record: Record) -> Record {
         if !self.has_indexes() {
             return record;
@@ -133,7 +145,8 @@ impl ShardRecords {
         self.indexes.unattended.notified().await;
     }
 
-    /// Returns the store of the rows, once each later holder can read its marker (K18).
+    /// Returns access to the rows. Fails until all regions write format 4, because a holder of an
+    /// older release could not read the marker of a shard with rows (K18).
     fn index_rows(&self) -> Result<&dyn RowHost, SaveError> {
         let waits = || SaveError::Failed("indexes wait until all nodes are upgraded".to_owned());
         self.backend
@@ -143,7 +156,8 @@ impl ShardRecords {
             .ok_or_else(waits)
     }
 
-    /// A function that fails counts as a change, so that the update reports it.
+    /// Returns whether two states have different rows in any index. A function that fails counts as
+    /// a difference, so that an update runs and reports the failure.
     fn rows_differ(&self, old: Option<&StoredState>, new: Option<&StoredState>) -> bool {
         let differs = |it: &IndexFunction| match (it.rows_of(old), it.rows_of(new)) {
             (Ok(old), Ok(new)) => old != new,

@@ -16,7 +16,7 @@ const FILL_WAIT: Duration = Duration::from_secs(3);
 /// The most characters of a bound that are compared. No position is longer.
 const POSITION_CHARS_MAX: usize = 2_048;
 
-/// The positions from `from` up to `to`, which is not among them.
+/// The positions from `from` (inclusive) to `to` (exclusive).
 #[message]
 #[derive(Clone)]
 pub(crate) struct IndexRange {
@@ -37,7 +37,8 @@ pub(crate) struct IndexedPage {
 }
 
 impl ShardRecords {
-    /// Returns the first rows of a range; `None` if the index is not complete, and must be.
+    /// Returns the first rows of a range; `None` if `needs_complete` is set and the index is
+    /// incomplete.
     pub(crate) async fn index_page(
         &self,
         range: IndexRange,
@@ -82,8 +83,8 @@ impl ShardRecords {
         if timeout(FILL_WAIT, has_all).await.is_ok() {
             return Ok(true);
         }
-        // A holder that has not read the fill record yet may still find the index complete, unless
-        // it waits for format 4, which may take as long as an upgrade.
+        // Until the fill record is read, the index may be complete, so the answer is `InDoubt`. But
+        // the wait for format 4 can last a whole upgrade, so then the index counts as incomplete.
         let is_known = self.indexes.filled.borrow().is_some() || self.index_rows().is_err();
         self.if_valid(is_known.then_some(false).ok_or(SaveError::InDoubt)?)
     }

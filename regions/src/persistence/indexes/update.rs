@@ -22,11 +22,12 @@ use crate::report::{ActorProblem, metrics};
 
 /// The pause after a failed update. It doubles up to the maximum.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(30));
-/// The lag from which the status names a key. It names the lag again each time that has doubled.
+/// The duration of an update after which the status reports its key. The report is renewed each
+/// time the duration has doubled.
 const LAG_REPORTED: Duration = Duration::from_secs(10);
 /// The most records that one update loads at once, if it must load them one by one.
 const LOADS_MAX: usize = 16;
-/// The most keys that are remembered as failing, so that a pass follows when they are mended.
+/// The most keys that are remembered as failing. A pass follows once none of them fails any more.
 const FAILING_MAX: usize = 64;
 
 /// The indexes of one key, as its actor and its courier use them.
@@ -87,21 +88,22 @@ impl StateIndexes for KeyIndexes {
 }
 
 impl ShardRecords {
-    /// Updates the rows of keys, which are distinct and in order. `is_pass` says that few of them
-    /// have changes. An index whose function fails gets no rows of that key, and is incomplete.
+    /// Updates the rows of `keys`, which must be distinct and sorted because they are locked in
+    /// order. `is_pass` says that few of them have changes, so their records are read in one batch.
+    /// An index whose function fails for a key gets no rows of that key, and becomes incomplete.
     pub(super) async fn update_indexes(
         &self,
         keys: Vec<String>,
         is_pass: bool,
     ) -> Result<(), SaveError> {
-        let (host, mut turns) = (self.index_rows()?, Vec::new());
+        let (host, mut guards) = (self.index_rows()?, Vec::new());
         for key in keys
             .iter()
             .filter(|_| !Mutation::UpdatesWithoutLock.is_planted())
         {
-            turns.push(self.indexes.locks.lock(key).await);
+            guards.push(self.indexes.locks.lock(key).await);
         }
-        // The states are read under the locks, or an older one could overwrite the rows of a newer.
+        // Read under the locks, or the rows of an older state could overwrite those of a newer one.
         let records = self.confirmed_records(&keys, is_pass).await?;
         let lists = host.get(keys.iter().map(|it| RowList::key(it)).collect());
         let (mut steps, mut failing, mut result) = (RowSteps::default(), BTreeSet::new(), Ok(()));
@@ -109,7 +111,8 @@ impl ShardRecords {
             let new = self.rows_of_record(key, &record.unwrap_or_default(), &mut failing);
             let list: RowList = decode(list)?.unwrap_or_default();
             if list.is_overfull() {
-                // The next attempt adds the new rows.
+                // Only delete the old rows now, and fail, so that the next attempt adds the new
+                // rows.
                 result = Err(SaveError::InDoubt);
                 list.change_to(&RowList::default(), key, &mut steps)?;
             } else {
@@ -123,8 +126,10 @@ impl ShardRecords {
         result
     }
 
-    /// Returns records whose rows cannot be lost any more. A page may have an unconfirmed record,
-    /// but without an outbox that has the rows of the confirmed one.
+    /// Returns, for each key, a record with the same index rows as its confirmed record.
+    ///
+    /// `load_many` may return an unconfirmed record. If that record has no outbox, its save has
+    /// changed no index row (X1), so it can be used. Records with an outbox are loaded one by one.
     async fn confirmed_records(
         &self,
         keys: &[String],
