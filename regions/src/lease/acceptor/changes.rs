@@ -1,4 +1,4 @@
-//! How a region enters a set, settles in it, and changes the scope of a name (L37 to L42).
+//! Changes of the set of regions and of a name's scope, as one region applies them (L37 to L42).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -25,10 +25,11 @@ const REPORTED_NAMES_MAX: usize = 32;
 /// The most names that are closed at once.
 const CLOSED_MAX: usize = 64;
 
-/// The part of a region's state that format 3 has brought. A snapshot has it after the rest.
+/// The part of a region's state that was added in format 3. A snapshot stores it after the other
+/// fields, so that their encoding stays the same.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ChangeState {
-    /// The last version in which the region has settled.
+    /// The last configuration version in which the region has settled.
     settled: Option<ConfigVersion>,
     /// The set just before the current one, if a region was added or removed between them.
     previous: Option<RegionSet>,
@@ -44,7 +45,8 @@ pub struct SettleAttempt {
     /// The region's group, and the version in which it settles.
     pub binding: Binding,
     recovery: Option<OpIndex>,
-    /// Each recovery raises the floor.
+    /// Tells the attempts before and after a recovery apart, because each recovery raises the
+    /// floor.
     floor: Ballot,
 }
 
@@ -90,7 +92,9 @@ impl Acceptor {
         })
     }
 
-    /// Returns the sets of which a majority, this region included, has all that it must copy.
+    /// Returns the sets of regions that this region may copy from in order to settle: the current
+    /// set and, if a region was added or removed, the previous one. The copy is complete when this
+    /// region and the regions that it has copied are a majority of either set (L39).
     pub fn source_sets(&self) -> impl Iterator<Item = &RegionSet> {
         let has_previous = !Mutation::NeedsTheNewMajority.is_planted();
         let previous = self.changes.previous.iter().filter(move |_| has_previous);
@@ -103,12 +107,13 @@ impl Acceptor {
         self.settling().is_some() && sets.is_some_and(|(set, own)| !set.regions.contains_key(own))
     }
 
-    /// Returns whether the region uses a set that lacks it (L40).
+    /// Returns whether the current set no longer lists this region (L40).
     pub fn is_removed(&self) -> bool {
         self.region().is_some_and(|own| !self.lists(own))
     }
 
-    /// Returns the sections that an operator has given to this region.
+    /// Returns the regions that an operator has introduced to this one, each with its section of
+    /// the configuration file.
     pub fn introduced(&self) -> &Introductions {
         &self.changes.introduced
     }
@@ -135,7 +140,7 @@ impl Acceptor {
         })
     }
 
-    /// Returns the names of which this region has recorded the scope `region`.
+    /// Returns the names that this region has recorded as regional.
     pub fn regional_names(&self) -> BTreeSet<String> {
         let all = self.name_scopes.iter();
         let regional = all.filter(|(_, it)| it.kind == SingletonScope::Regional);
@@ -150,7 +155,8 @@ impl Acceptor {
         Self { changes, ..self }
     }
 
-    /// Returns a page for a region that settles, and the start of the next one.
+    /// Returns one page of this region's saved states or name scopes, for a settling region to
+    /// copy, and the cursor of the next page if there is one.
     pub(in super::super) fn page(
         &self,
         binding: &Binding,
@@ -203,13 +209,15 @@ impl Acceptor {
         granted.map(|(id, _)| id.clone()).collect()
     }
 
-    /// Returns the next scope of a name or a shard, while it is closed.
+    /// Returns the scope that a closed name, or a shard of it, will get; `None` if the name is
+    /// open.
     pub(in super::super) fn closed_for(&self, name: &ResourceName) -> Option<SingletonScope> {
         let mut closed = self.changes.closed.iter();
         closed.find_map(|(it, scope)| (it.as_str() == unsharded(name)).then_some(*scope))
     }
 
-    /// Notes the set that the region has just left for its current one.
+    /// Remembers `left` as the previous set if it is common, and the current set directly follows
+    /// it and adds or removes a region. Otherwise, forgets the previous set.
     pub(super) fn note_previous(&mut self, left: RegionSet) {
         let is_previous = |next: &RegionSet| {
             next.version.0 == left.version.0 + 1 && next.regions.len() != left.regions.len()
@@ -235,8 +243,9 @@ impl Acceptor {
         Ok(())
     }
 
-    /// Lets a group that was never in a set vote at once. Each majority with this region has a
-    /// region of every majority before.
+    /// Joins `config` as a new region, whose Raft group was never in a common set. The region may
+    /// vote at once, because every majority of the new set shares a region with every majority of
+    /// the previous set.
     fn enter(&mut self, config: &RegionSet) -> Result<(), Refusal> {
         let formed = self.formed.as_ref().ok_or(Refusal::NotFormed)?;
         let is_listed = config.regions.get(&formed.region) == Some(&formed.group);

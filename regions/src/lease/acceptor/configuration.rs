@@ -33,8 +33,8 @@ impl Acceptor {
         Ok(Outcome::Formed)
     }
 
-    /// Accepts the first common configuration, once for ever. A second one would join two clusters,
-    /// or list this region twice.
+    /// Accepts the first common configuration, and from then on refuses any other. Accepting a
+    /// second one would merge two clusters, or list this region twice.
     pub(super) fn accept_config(
         &mut self,
         binding: &Binding,
@@ -57,12 +57,12 @@ impl Acceptor {
         Ok(Outcome::ConfigAccepted)
     }
 
-    /// Makes a configuration of the region's own cluster the current one, unless it has a later
-    /// one.
+    /// Makes a configuration of the region's own cluster the current one, unless the region already
+    /// has a later one.
     ///
-    /// A group that has accepted none takes the place of a lost group of its region, or has itself
-    /// lost what it had accepted. It may vote only after a recovery: until then leases may go on
-    /// that it knows nothing of.
+    /// If this Raft group has never accepted a common configuration, it either replaces a lost
+    /// group of its region or has lost its own log entries. It must then recover before it votes,
+    /// because leases that it knows nothing about may still be valid.
     pub(super) fn activate_config(
         &mut self,
         index: OpIndex,

@@ -4,6 +4,19 @@
 //! Rules L1, L5 to L9, L19 to L21, L26, L28 and L29 of
 //! [`lease_protocol`](crate::docs::lease_protocol) are implemented here. Deciding whether a grant
 //! has expired is the task of [`ApplyTimes`](super::ApplyTimes).
+//!
+//! Terms used in this folder:
+//!
+//! - A *configuration*, or *set*, lists the voting regions and the Raft group of each. A region
+//!   forms with a local configuration that lists only itself. All later ones are *common*.
+//! - A *binding* is the Raft group and the configuration version that a message is meant for.
+//! - A *resource* is anything that can be leased: a singleton, a shard, or a node's membership.
+//! - The *floor* is the promised ballot of every resource that the region has no entry for (L9).
+//! - A *label* is the epoch and the version of a saved state. A later state has a higher label.
+//! - A region *recovers* when it may have lost log entries, and then grants only memberships (L26).
+//! - A region *settles* in a new configuration by waiting until older leases have ended, and by
+//!   copying the saved data of other regions (L39).
+//! - A name is *closed* while its scope changes: it is then granted under neither scope (L42).
 
 mod changes;
 mod configuration;

@@ -8,9 +8,9 @@
 //! Two processes may declare both scopes at the same time. Then regions differ, until `LearnScope`
 //! overwrites the scope that has no majority.
 //!
-//! A region that settles copies the scopes of others, so the rule holds when the set changes (L39).
-//! A region that has lost these records (L26, L28) can break it, if the files of the nodes disagree
-//! about a scope.
+//! A settling region copies the scopes of other regions, so a name keeps its one scope when the set
+//! of regions changes (L39). That guarantee can fail if a region has lost its recorded scopes (L26,
+//! L28) and the nodes' configuration files disagree about a scope.
 
 use crate::id::{ConfigVersion, ResourceId, ResourceName, SingletonScope};
 
@@ -94,8 +94,8 @@ impl Acceptor {
         }
     }
 
-    /// Deletes the scope of a removed name, so that the name can get the other one. Before it does,
-    /// the operator must wait for the longest time that a lease may last.
+    /// Deletes the scope of a removed name, so that the name can be used with the other scope.
+    /// Before reusing the name, the operator must wait for the longest time that a lease may last.
     pub(super) fn forget_scope(&mut self, resource: &ResourceId) {
         let known = self.name_scopes.get(&resource.name);
         if known.is_some_and(|known| Some(known.kind) == resource.scope.kind()) {

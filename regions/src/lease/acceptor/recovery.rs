@@ -24,7 +24,7 @@ impl Acceptor {
         Outcome::Recovery(self.recovery)
     }
 
-    /// Ends the recovery that began at `began`. A later one goes on.
+    /// Ends the recovery that began at `began`. Does nothing if a later recovery has begun since.
     pub(super) fn end_recovery(&mut self, began: OpIndex, floor: Ballot) -> Outcome {
         if self.recovery == Some(began) {
             self.raise_floor(floor);
@@ -39,9 +39,9 @@ impl Acceptor {
         Ok(Outcome::HighestBallot(self.highest_ballot))
     }
 
-    /// Returns whether the region neither promises nor grants `resource`, because it recovers.
-    /// Memberships go on: they say which nodes are there, and no lease of a singleton depends on
-    /// them.
+    /// Returns whether a recovery keeps the region from promising or granting `resource`.
+    /// Memberships are exempt, because they only say which nodes exist, and no lease of a singleton
+    /// depends on them.
     pub(in super::super) fn is_recovering(&self, resource: &ResourceId) -> bool {
         self.recovery.is_some() && !matches!(resource.scope, Scope::Membership(_))
     }

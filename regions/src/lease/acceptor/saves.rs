@@ -13,7 +13,7 @@ const PAGE_BYTES: usize = 1 << 19;
 const RECORD_BYTES: usize = 128;
 
 impl Acceptor {
-    /// Returns what the region has of this singleton's state.
+    /// Returns this region's copy of a singleton's saved state.
     pub fn saved(&self, resource: &ResourceId) -> Option<&SavedState> {
         self.saved.get(resource)
     }
@@ -80,8 +80,9 @@ impl Acceptor {
         Ok(Outcome::Saved(self.label(resource)))
     }
 
-    /// Returns the first saved states after that of this singleton: at least one, and no more than
-    /// fit into a message. Other regions ask for these, so regional states are left out.
+    /// Returns the saved states that follow the resource `after`: as many as fit into a message,
+    /// but at least one if any is left. Regional states are left out, because the result is for
+    /// other regions to copy.
     pub(in super::super) fn states_after(
         &self,
         after: Option<&ResourceId>,
@@ -102,7 +103,8 @@ impl Acceptor {
         states
     }
 
-    /// Adds states of another region, where they are later than those of this one.
+    /// During a recovery, takes each state of another region that has a higher label than this
+    /// region's copy. Does nothing at other times.
     pub(super) fn import_states(&mut self, states: &[(ResourceId, SavedState)]) {
         if self.recovery.is_some() {
             self.add_later_states(states);

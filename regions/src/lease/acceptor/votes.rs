@@ -50,7 +50,8 @@ impl Acceptor {
     }
 
     /// Refuses a ballot under which another process may have held the resource until its name was
-    /// closed (L43). The proposer checks this, as replicas of all releases apply entries alike.
+    /// closed (L43). The check runs before the Accept is proposed, and not when it is applied,
+    /// because replicas of older releases must get the same result from each log entry.
     pub(in super::super) fn check_unused(
         &self,
         process: ProcessId,
