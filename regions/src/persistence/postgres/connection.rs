@@ -1,8 +1,9 @@
 //! One connection to the database.
 //!
 //! Each statement is a transaction of its own. Behind a pooler nothing is kept in the session, so
-//! the pooler may give each statement another one, and share it with other programs. A direct
-//! connection keeps the statement for saves prepared, because planning it is most of its cost.
+//! the pooler may run each statement in a different session, and share sessions with other
+//! programs. A direct connection keeps the statement for saves prepared, because planning it is
+//! most of its cost.
 //!
 //! Dropping a connection cancels its statement. A server does not notice a closed socket while it
 //! waits for a lock or a synchronous standby, so abandoned statements would use up its sessions.
@@ -21,7 +22,8 @@ use tokio_postgres::{Client, Config, Row, Socket, Statement};
 
 /// The time in which the statement of a dropped connection may end by itself.
 const CANCEL_DELAY: Duration = Duration::from_millis(100);
-/// The time for which a cancelled statement counts as a session. A dead connection never answers.
+/// The longest time for which a cancelled statement keeps its session permit. Without this limit, a
+/// dead connection, which never answers, would delay its replacement.
 const CANCELLED_SESSION_TIME: Duration = Duration::from_millis(300);
 /// The time after which the socket of a cancelled statement is closed without an answer.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -29,8 +31,9 @@ const CANCEL_TIMEOUT: Duration = Duration::from_secs(5);
 const BEGIN_READ_COMMITTED: &str =
     "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '5s'";
 
-/// Finds a row if the server got the name `$1` when the session began. A pooler begins its sessions
-/// without knowing their clients, and sets that name later or never.
+/// Returns a row if there is no pooler, which shows in the server having received the application
+/// name `$1` when the session began. A pooler begins its sessions without knowing their clients,
+/// and sets that name later or never.
 const IS_DIRECT: &str = "
     SELECT 1 FROM pg_settings
     WHERE name = 'application_name' AND source = 'client' AND setting = $1";
@@ -51,7 +54,7 @@ pub(super) struct DatabaseConnection {
     client: Client,
     is_direct: bool,
     prepared: Mutex<Option<PreparedStatement>>,
-    /// Wakes the task when it is dropped.
+    /// Dropping this sender tells the socket's task to cancel any running statement and end.
     _in_use: oneshot::Sender<()>,
 }
 
@@ -85,7 +88,8 @@ impl DatabaseConnection {
             if timeout(CANCEL_DELAY, &mut socket).await.is_ok() {
                 return;
             }
-            // A cancelled commit succeeds without its standby, so nobody may read the answer.
+            // The answer is discarded, because a cancelled commit reports success even if the
+            // synchronous standby does not have it.
             let mut ended = Box::pin(async { tokio::join!(token.cancel_query(tls), socket) });
             if timeout(CANCELLED_SESSION_TIME, &mut ended).await.is_err() {
                 drop(session);
@@ -94,7 +98,7 @@ impl DatabaseConnection {
         }));
         let name = config.get_application_name();
         let is_direct = match client.query_typed(IS_DIRECT, &[(&name, Type::TEXT)]).await {
-            // Another kind of server may lack that view.
+            // A server that is only compatible with PostgreSQL may lack `pg_settings`.
             Err(error) if is_of_statement(&error) => false,
             rows => !rows?.is_empty(),
         };
@@ -152,7 +156,8 @@ impl DatabaseConnection {
         sql: &str,
         values: &SqlValues<'_>,
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
-        // The client sends each request at the first poll of its future, so in this order.
+        // The client sends each request when its future is first polled, and `join3` polls them in
+        // this order.
         let (begun, rows, committed) = join3(
             self.client.batch_execute(BEGIN_READ_COMMITTED),
             self.query(sql, values),

@@ -99,7 +99,8 @@ impl From<tokio_postgres::Error> for DatabaseError {
         let text = reported.message().to_owned();
         let code = reported.code().code();
         match (code, code.get(..2).unwrap_or_default()) {
-            // The stop before a wraparound of transaction ids has the code of a limit.
+            // A server that stops writes to avoid a wraparound of transaction ids reports an
+            // exceeded limit. That is an outage, and not a fault of the record.
             ("54000", _) if reported.routine() == Some("GetNewTransactionId") => {
                 Self::Unavailable(text)
             }
@@ -123,7 +124,7 @@ impl From<tokio_postgres::Error> for DatabaseError {
     }
 }
 
-/// Names the database of a sentence, unless it is that of `[postgres]`.
+/// Prefixes a message with the database's name. The database of `[postgres]` has no name.
 pub(super) fn about(database: &StoreName, sentence: String) -> String {
     match database {
         StoreName::Named(name) => format!("in the database {name}, {sentence}"),

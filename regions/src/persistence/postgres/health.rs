@@ -22,7 +22,8 @@ pub(super) struct DatabaseHealth {
 #[derive(Default)]
 struct DatabaseFailures {
     present: Vec<Weak<DatabaseError>>,
-    /// The names that have lost commits. Their actors may run on lost states until a restart.
+    /// The actor names for which the database has lost commits. Their actors may run on lost states
+    /// until the node restarts.
     lost: BTreeSet<String>,
     warned_of_failure: Option<Instant>,
     warned_of_view: Option<Instant>,
@@ -34,7 +35,8 @@ impl DatabaseHealth {
         Self { database, failures }
     }
 
-    /// Reports a failure. It is a problem until the result is dropped.
+    /// Reports a failure, which counts as a problem of the node until the returned `Arc` is
+    /// dropped.
     pub(super) fn report(&self, error: &DatabaseError) -> Arc<DatabaseError> {
         let (mut failures, error) = (self.failures.lock(), Arc::new(error.clone()));
         failures.present.retain(|it| it.strong_count() > 0);
@@ -45,7 +47,7 @@ impl DatabaseHealth {
         error
     }
 
-    /// Reports that the database has lost commits of a name. It is a problem while the node runs.
+    /// Reports that the database has lost commits of a name. The problem stays until a restart.
     pub(super) fn report_loss(&self, name: &str) {
         if self.failures.lock().lost.insert(name.to_owned()) {
             tracing::error!("{}", about(&self.database, describe_loss(name)));

@@ -1,17 +1,24 @@
 //! Records in PostgreSQL. The page [`postgres`](crate::docs::postgres) is the manual.
 //!
-//! Each shard has one row with an owner, an epoch and a *turn*. Every write is one statement that
-//! compares all three and raises the turn: a compare-and-swap. Opening the shard raises the turn
-//! too. So the database refuses the writes of an older holder, and also a late write of this holder
-//! once it has opened the shard again. A delete therefore needs no tombstone.
+//! Each shard has one row in `quorate_shards`. The row has an *owner* (a random number that the
+//! shard's marker also stores, P3), the epoch of the lease, and a *write counter* (the column
+//! `turn`). Every write is one statement that compares all three and raises the counter: a
+//! compare-and-swap. That comparison is the statement's *guard*. Opening the shard raises the
+//! counter too. So the database refuses the writes of an older holder, and also a late write of
+//! this holder once it has opened the shard again. A delete therefore needs no tombstone.
 //!
-//! The holder remembers the last confirmed turn. Its reads demand that turn, so a standby that lags
-//! answers none of them, and a primary with a lower turn has lost commits.
+//! The holder remembers the last write counter that the database has confirmed, and its reads
+//! demand at least that value. So a standby that lags answers none of them, and a primary with a
+//! lower counter is known to have lost commits.
 //!
-//! The entries of the actors of `shop/carts:17` are the records of a second shard,
-//! `shop/carts+rows:17`, which belongs to the owner of the first.
+//! *Entries* are the rows that actors store apart from their states, such as those of tables. The
+//! entries of the actors of `shop/carts:17` are the records of a second shard,
+//! `shop/carts+rows:17`, which has the same owner as the first.
 //!
-//! - `error`: the failures, by their effect on the data.
+//! A *shape* identifies the type of a saved value. A *view* is JSON that is saved beside a record
+//! for users to query. A *pooler* is a proxy that shares server sessions among its clients.
+//!
+//! - `error`: the failures, by whether the data may have changed.
 //! - `url`, `endpoint`, `connection`, `pool`: connections.
 //! - `tls`, `verifier`, `certificate`: their encryption.
 //! - `schema`, `statements`: the SQL.

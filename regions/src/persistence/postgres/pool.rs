@@ -27,7 +27,7 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_
 const RECONNECT_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(1));
 /// The idle time after which a connection is tested before it is used.
 const PING_AFTER: Duration = Duration::from_secs(1);
-/// The time after which a request that still waits is a problem, however long its `timeout` is.
+/// The time after which a waiting request is reported as a problem, however long its `timeout` is.
 const REPORT_AFTER: Duration = Duration::from_secs(5);
 
 /// Up to `postgres.connections` connections, made when they are needed.
@@ -119,7 +119,7 @@ impl ConnectionPool {
         self.report_while_waiting(attempts).await
     }
 
-    /// Runs a request, and reports the database for as long as the request is overdue.
+    /// Runs a request, and reports a problem of the database for as long as the request is overdue.
     pub(super) async fn report_while_waiting<T>(
         &self,
         mut request: impl Future<Output = T> + Unpin,
@@ -179,7 +179,8 @@ impl ConnectionPool {
             _ => {}
         }
         let result = result.map_err(DatabaseError::from);
-        // A new connection may lead to another server, as after a fail-over.
+        // After a failure of the server the connection is dropped, because a new connection may
+        // lead to another server, as after a fail-over.
         match &result {
             Err(DatabaseError::Interrupted(_)) => {}
             Err(error @ DatabaseError::Unavailable(_)) => self.state.lock().fail(error),
@@ -277,7 +278,8 @@ impl Retries {
     ) -> Option<Result<T, DatabaseError>> {
         let result = timeout_at(self.deadline, attempt).await;
         let result = result.unwrap_or_else(|_| Err(self.cause.clone()));
-        // An attempt needs time too. One that is cut short would leave its write in doubt.
+        // Retry only if time is left for both the pause and the attempt, because an attempt that
+        // the deadline cuts short would leave its write in doubt.
         let has_time = Instant::now() + 2 * self.backoff.peek() < self.deadline;
         match result {
             Err(DatabaseError::Mismatch) if has_time => {}

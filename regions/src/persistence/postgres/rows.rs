@@ -31,15 +31,15 @@ pub(super) struct DatabaseRows {
     parent: Option<String>,
     owner: i64,
     epoch: Option<i64>,
-    /// The last turn that the database has confirmed. Only the shard's writer raises it.
-    turn: AtomicI64,
+    /// The last write counter that the database has confirmed. Only the shard's writer raises it.
+    write_counter: AtomicI64,
 }
 
 /// The row of a shard, as the primary has it.
 struct ShardStanding {
     owner: Option<i64>,
     epoch: i64,
-    turn: i64,
+    write_counter: i64,
     /// Whether the row is this owner's, and its records were not removed.
     is_intact: bool,
     is_opened: bool,
@@ -85,11 +85,12 @@ impl DatabaseRows {
             parent: None,
             owner: owner.0,
             epoch: epoch.map(|epoch| bigint(epoch.0)),
-            turn: AtomicI64::new(0),
+            write_counter: AtomicI64::new(0),
         }
     }
 
-    /// Returns the access to the entries of this shard's actors. No name of a user has a `+`.
+    /// Returns the access to the entries of this shard's actors. Their name cannot collide with a
+    /// user's name, which never contains a `+`.
     pub(super) fn of_entries(self) -> Self {
         let name = format!("{}+rows", self.name);
         Self {
@@ -100,7 +101,8 @@ impl DatabaseRows {
         }
     }
 
-    /// Makes this owner the shard's, unless `known` is its owner already. Returns the owner.
+    /// Claims the shard for `self.owner`, unless `known` already owns it. Returns the resulting
+    /// owner.
     pub(super) async fn claim(&self, known: Option<StoreIdentity>) -> Queried<StoreIdentity> {
         let owner = self.standing().await?.map(|it| it.owner);
         if let Some(known) = known {
@@ -108,7 +110,8 @@ impl DatabaseRows {
                 return Ok(known);
             }
             let (name, section) = (&self.name, self.pool.name.section());
-            // A move that took only the empty shards would lock the records' heir out of them.
+            // Refuse even an empty shard if an operator has released other shards of this name with
+            // records. The cluster that is to adopt those records needs all shards of the name.
             let shards = format!("{name}:");
             let released = self
                 .pool
@@ -151,7 +154,8 @@ impl DatabaseRows {
         Ok(!self.pool.query(&query, &[&first, &end]).await?.is_empty())
     }
 
-    /// Fences every write that was sent before. Reports lost commits.
+    /// Opens the shard, so that no write that was sent earlier can still commit. Reports lost
+    /// commits. After `Mismatch` the caller should try again, as the row may have been repaired.
     pub(super) async fn open(&self) -> Queried<()> {
         if let Some(row) = self.query(sql::OPEN, &[]).await?.first() {
             return self.confirm(row);
@@ -175,14 +179,14 @@ impl DatabaseRows {
             Some(row) if Some(row.epoch) > self.epoch => DatabaseError::Unusable(format!(
                 "PostgreSQL refuses this holder of a shard of {name}: a later epoch has opened it"
             )),
-            Some(row) if row.is_intact && row.turn >= self.turn() => {
-                // An update that has waited for the shard's first write sees the new row of the
-                // shard, but not yet the record.
+            Some(row) if row.is_intact && row.write_counter >= self.write_counter() => {
+                // If `OPEN` has waited for the shard's first write, it saw the updated row of the
+                // shard but not yet the new record, so its guard failed. A retry sees both.
                 DatabaseError::Mismatch
             }
             Some(row) if row.is_intact => {
                 self.pool.health.report_loss(name);
-                self.query(sql::SKIP_LOST_TURNS, &[]).await?;
+                self.query(sql::SKIP_LOST_WRITES, &[]).await?;
                 DatabaseError::Mismatch
             }
             _ => DatabaseError::Unusable(format!(
@@ -194,19 +198,20 @@ impl DatabaseRows {
         })
     }
 
-    /// Writes distinct keys, of which all or none have a record.
+    /// Writes changes to distinct keys. The changes must be either all saves or all deletes.
     pub(super) async fn write(&self, changes: &[RowChange]) -> Queried<()> {
         let Some(save) = self.as_save(changes) else {
             let ids = column(changes, |it| self.id(&it.key));
             let rows = self.query(sql::DELETE, &[&ids]).await?;
             return self.confirm(rows.first().ok_or(DatabaseError::Mismatch)?);
         };
-        let turn = SharedSaves::save(&self.pool, save).await?;
-        self.turn.store(turn, Ordering::Relaxed);
+        let write_counter = SharedSaves::save(&self.pool, save).await?;
+        self.write_counter.store(write_counter, Ordering::Relaxed);
         Ok(())
     }
 
-    /// Returns the save of these changes at the present turn; `None` if they delete.
+    /// Returns these changes as a save that expects the present write counter; `None` if any of
+    /// them is a delete.
     pub(super) fn as_save(&self, changes: &[RowChange]) -> Option<ShardSave> {
         let saved = |change: &RowChange| {
             Some(SavedRow {
@@ -224,7 +229,7 @@ impl DatabaseRows {
             owner: self.owner,
             epoch: self.epoch,
             ids: self.ids(),
-            turn: self.turn(),
+            write_counter: self.write_counter(),
             rows,
         })
     }
@@ -232,7 +237,7 @@ impl DatabaseRows {
     /// Returns the record of a key, and whether the last write that the read saw is confirmed.
     pub(super) async fn load(&self, key: &str) -> Queried<(Option<Record>, bool)> {
         let row = &self.read(sql::LOAD, &[&self.id(key)]).await?[0];
-        let is_confirmed = row.try_get::<_, i64>("turn")? <= self.turn();
+        let is_confirmed = row.try_get::<_, i64>("turn")? <= self.write_counter();
         Ok((record_in(row)?, is_confirmed))
     }
 
@@ -317,7 +322,7 @@ impl DatabaseRows {
         Ok(Some(ShardStanding {
             owner: row.try_get(0)?,
             epoch: row.try_get(1)?,
-            turn: row.try_get(2)?,
+            write_counter: row.try_get(2)?,
             is_intact: row.try_get(3)?,
             is_opened: row.try_get(4)?,
         }))
@@ -338,22 +343,29 @@ impl DatabaseRows {
 
     /// Runs a statement with the six common parameters, and then these values.
     pub(super) async fn query(&self, sql: &str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
-        let ((first, end), turn) = (self.ids(), self.turn());
-        let common: &SqlValues = &[&self.shard, &self.owner, &self.epoch, &first, &end, &turn];
+        let ((first, end), write_counter) = (self.ids(), self.write_counter());
+        let common: &SqlValues = &[
+            &self.shard,
+            &self.owner,
+            &self.epoch,
+            &first,
+            &end,
+            &write_counter,
+        ];
         self.pool.query(sql, &[common, values].concat()).await
     }
 
-    /// Keeps the turn that a committed statement has returned.
+    /// Remembers the write counter that a committed statement has returned.
     fn confirm(&self, row: &Row) -> Queried<()> {
-        self.turn.store(row.try_get(0)?, Ordering::Relaxed);
+        self.write_counter.store(row.try_get(0)?, Ordering::Relaxed);
         Ok(())
     }
 
-    /// Returns the last turn that the database has confirmed.
-    pub(super) fn turn(&self) -> i64 {
-        // The writer's reply to `Settle` orders this load after the store of a turn, so no read
-        // expects a turn from before a confirmed save.
-        self.turn.load(Ordering::Relaxed)
+    /// Returns the last write counter that the database has confirmed.
+    pub(super) fn write_counter(&self) -> i64 {
+        // The writer's reply to `Settle` orders this load after the writer's store of the counter,
+        // so no read expects a value from before a confirmed save.
+        self.write_counter.load(Ordering::Relaxed)
     }
 
     /// Returns the range of the shard's ids. The semicolon is the byte after the colon.
@@ -361,7 +373,8 @@ impl DatabaseRows {
         (self.id(""), format!("{};", self.shard).into_bytes())
     }
 
-    /// Returns the primary key. Bytes have the same order in every collation, and may be zero.
+    /// Returns the primary key of a record. It is bytes and not text, because bytes sort alike in
+    /// every collation and may include NUL.
     pub(super) fn id(&self, key: &str) -> Vec<u8> {
         format!("{}:{key}", self.shard).into_bytes()
     }

@@ -18,8 +18,8 @@ use super::rows::{Queried, bigint, column};
 use super::statements as sql;
 use crate::records::Record;
 
-/// The time for which saves gather behind a statement. A distant or a blocked database then gets
-/// the next statement beside it.
+/// The longest time for which new saves wait for the running statement. If the database is distant
+/// or blocked, the next statement then starts concurrently.
 const GATHER_MAX: Duration = Duration::from_millis(10);
 /// The size at which a statement takes no further shard.
 const STATEMENT_BYTES: usize = 1 << 20;
@@ -31,7 +31,7 @@ pub(super) struct ShardSave {
     pub(super) owner: i64,
     pub(super) epoch: Option<i64>,
     pub(super) ids: (Vec<u8>, Vec<u8>),
-    pub(super) turn: i64,
+    pub(super) write_counter: i64,
     pub(super) rows: Vec<SavedRow>,
 }
 
@@ -53,11 +53,12 @@ struct Waiting {
     has_task: bool,
 }
 
-/// Takes the next turn of a shard; `None` if nothing has changed, and the shard must try alone.
+/// Sends a shard its new write counter, or `None` if the shared statement did not write the shard,
+/// which must then try a statement of its own.
 type Answer = oneshot::Sender<Queried<Option<i64>>>;
 
 impl SharedSaves {
-    /// Makes one attempt, and returns the shard's next turn.
+    /// Makes one attempt, and returns the shard's new write counter.
     ///
     /// # Cancel safety
     ///
@@ -72,14 +73,15 @@ impl SharedSaves {
             }
         }
         let ended = || DatabaseError::Interrupted("the node is stopping".into());
-        if let Some(turn) = answered.await.map_err(|_| ended())?? {
-            return Ok(turn);
+        if let Some(write_counter) = answered.await.map_err(|_| ended())?? {
+            return Ok(write_counter);
         }
         let rows = query(pool, sql::SAVE_ALONE, &[Arc::clone(&save)]).await?;
-        turn_in(&rows, &save)?.ok_or(DatabaseError::Mismatch)
+        write_counter_in(&rows, &save)?.ok_or(DatabaseError::Mismatch)
     }
 
-    /// Returns the saves of the next statement. Without any, the task must end.
+    /// Takes the saves for the next statement. After `None` the calling task must end, because the
+    /// next save spawns a new task.
     fn next(&self) -> Option<(Vec<Arc<ShardSave>>, Vec<Answer>)> {
         let mut waiting = self.0.lock();
         waiting.saves.retain(|(_, answer)| !answer.is_closed());
@@ -121,8 +123,9 @@ async fn send(pool: Arc<ConnectionPool>, saves: Vec<Arc<ShardSave>>, mut answers
     };
     for (save, answer) in saves.iter().zip(answers) {
         drop(answer.send(match &result {
-            Ok(rows) => turn_in(rows, save),
-            // The cause may lie with another shard, or with a feature of this statement alone.
+            Ok(rows) => write_counter_in(rows, save),
+            // The cause may be another shard, or a feature that only the shared statement uses, so
+            // each shard tries again alone.
             Err(
                 DatabaseError::Rejected(_)
                 | DatabaseError::Unsupported(_)
@@ -133,7 +136,7 @@ async fn send(pool: Arc<ConnectionPool>, saves: Vec<Arc<ShardSave>>, mut answers
     }
 }
 
-fn turn_in(rows: &[Row], save: &ShardSave) -> Queried<Option<i64>> {
+fn write_counter_in(rows: &[Row], save: &ShardSave) -> Queried<Option<i64>> {
     for row in rows {
         if row.try_get::<_, &str>("shard")? == save.shard {
             return Ok(Some(row.try_get("turn")?));
@@ -162,7 +165,7 @@ pub(super) async fn query(
         &column(saves, |it| it.epoch),
         &column(saves, |it| &it.ids.0),
         &column(saves, |it| &it.ids.1),
-        &column(saves, |it| it.turn),
+        &column(saves, |it| it.write_counter),
         &column(saves, |it| &it.name),
         &total(|_| 1),
         &total(|it| it.bytes),

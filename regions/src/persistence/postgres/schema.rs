@@ -7,7 +7,8 @@ use super::error::DatabaseError;
 
 /// The version that the last statement of `schema.sql` writes.
 const VERSION: i64 = 1;
-/// Nearly each statement reads a range of ids, and a server may hash its primary keys.
+/// An ordered index for servers that hash their primary keys, because nearly every statement reads
+/// a range of ids.
 const ORDERED_IDS: &str = "CREATE INDEX IF NOT EXISTS quorate_ids ON quorate_records (id ASC)";
 
 /// Makes sure that the database has the tables of this version, and that it accepts writes.
@@ -20,7 +21,8 @@ pub(super) async fn ensure(connection: &DatabaseConnection) -> Result<(), Databa
     match version {
         None => create(connection).await,
         Some(VERSION) => {
-            // A pooler may send a query about the session to a standby, but never a write.
+            // Test with an empty write. A pooler could send a query that asks whether the session
+            // is read-only to a standby, but it sends every write to the primary.
             let write = "UPDATE quorate_shards SET turn = turn WHERE false";
             Ok(connection.query(write, &[]).await.map(drop)?)
         }

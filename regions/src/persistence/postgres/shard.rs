@@ -109,7 +109,8 @@ impl ShardStore for DatabaseShard {
         Box::pin(async move {
             let (record, is_confirmed) = loaded.await?;
             if !is_confirmed {
-                // A cancelled commit is visible before its synchronous standby has it.
+                // The read saw an unconfirmed write. Wait for the writer, because a cancelled
+                // commit is visible before the synchronous standby has it, and could be lost.
                 submit(&jobs, WriterTask::Settle, retries).await?;
             }
             // Only the caller's saves change a record, so there is nothing to pin.
@@ -119,7 +120,7 @@ impl ShardStore for DatabaseShard {
     }
 
     fn save(&self, key: &str, record: Option<Record>) -> Storing<()> {
-        // The bound of the regions holds here too, so that every record can move back.
+        // The regions' size limit applies here too, so that every record can move back to them.
         if record
             .as_ref()
             .is_some_and(|it| it.size() > STATE_BYTES_MAX)

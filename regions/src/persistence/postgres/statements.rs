@@ -1,9 +1,9 @@
 //! The statements. Most begin with the same parameters: `$1` the shard, `$2` its owner, `$3` the
-//! epoch, `$4` to `$5` the range of the ids of the shard's records, and `$6` the last turn that the
-//! database has confirmed to this holder.
+//! epoch, `$4` to `$5` the range of the ids of the shard's records, and `$6` the last write counter
+//! (the column `turn`) that the database has confirmed to this holder.
 //!
 //! No statement changes a table twice, which CockroachDB refuses. Each is correct at every level of
-//! isolation: a write is sent only after the commit of the turn that it expects.
+//! isolation, because a write is sent only after the write counter that it expects is committed.
 
 /// The condition that `s` is the row of this owner's shard, and that the records were not removed.
 macro_rules! is_own {
@@ -14,9 +14,9 @@ macro_rules! is_own {
     };
 }
 
-/// Guards a query. The result has no row if the guard fails, and one of nulls if nothing is found.
-/// A standby that lacks a confirmed write fails the guard. A reader that is not the holder has no
-/// epoch, and the turn 0.
+/// Guards a query. The result has no row if the guard fails, and one row of nulls if the query
+/// finds nothing. A standby that lacks a confirmed write fails the guard. A reader that is not the
+/// holder passes no epoch, and 0 as the write counter.
 macro_rules! read {
     ($query:expr $(, $order:expr)?) => {
         concat!(
@@ -28,9 +28,9 @@ macro_rules! read {
 
 /// Guards a query, and returns its first `$7` rows in this order.
 ///
-/// The planner underestimates a range of ids, and would then sort the whole shard for each page. A
-/// subquery hides a value from it, so it follows the index. The outer limit keeps the estimated
-/// cost below the threshold of JIT compilation.
+/// The planner underestimates a range of ids, and would then sort the whole shard for each page.
+/// Writing a parameter as `(SELECT $7)` hides its value, so the planner follows the index. The
+/// outer limit keeps the estimated cost below the threshold of JIT compilation.
 macro_rules! page {
     ($query:literal, $order:literal) => {
         read!(
@@ -47,7 +47,7 @@ macro_rules! page {
 }
 
 /// Returns the first `$7` records with ids from `$8` to `$9`, until they have `$10` bytes. The
-/// subqueries are those of `page!`.
+/// subqueries hide values from the planner, as in `page!`.
 macro_rules! range {
     ($order:literal) => {
         read!(
@@ -66,9 +66,9 @@ macro_rules! range {
     };
 }
 
-/// Saves the records of several shards, each guarded by its turn. `$1` to `$10` have a value for
-/// each shard, and the other parameters one for each record. Only the shards that the query `$free`
-/// returns are written. The result has the next turn of each shard whose guard holds.
+/// Saves the records of several shards, each guarded by its write counter. `$1` to `$10` have a
+/// value for each shard, and the other parameters one for each record. Only the shards that the
+/// query `$free` returns are written. The result has the new write counter of each written shard.
 macro_rules! save {
     ($free:literal) => {
         concat!(
@@ -132,7 +132,7 @@ pub(super) const STANDING: &str = concat!(
 pub(super) const ANY_RECORD: &str =
     "SELECT 1 FROM quorate_records s WHERE id >= $1 AND id < $2 ORDER BY id LIMIT 1";
 
-/// Finds a released shard with records, among those that begin with `$1`.
+/// Finds a shard that has records but no owner, among the shards whose names begin with `$1`.
 pub(super) const ANY_RELEASED: &str = "
     SELECT 1 FROM quorate_shards s
     WHERE left(shard, length($1)) = $1 AND owner IS NULL AND records > 0 LIMIT 1";
@@ -144,13 +144,15 @@ pub(super) const CLAIM: &str = "
     WHERE NOT s.is_opened AND s.epoch <= excluded.epoch
     RETURNING 1";
 
-/// Lets any later claim replace that of a shard which has moved away. The owner changes, so that a
-/// late `OPEN` fails. The negative epoch keeps a node with a wrong URL from adopting the empty row.
+/// Gives up the claim on a shard that has moved away, so that any later claim can replace it. The
+/// owner changes, so that a late `OPEN` fails. The negative epoch keeps a node with a wrong URL
+/// from adopting the empty row.
 pub(super) const RELEASE: &str = "
     UPDATE quorate_shards SET owner = ~owner, is_opened = false, epoch = -1
     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND records = 0";
 
-/// Returns the id of the database, if it has one. No shard has this name.
+/// Returns the id of the database, if it has one. The id is stored in place of a write counter in
+/// the row `database`, which is the name of no real shard.
 pub(super) const DATABASE_ID: &str = "SELECT turn FROM quorate_shards WHERE shard = 'database'";
 
 /// Returns the id of the database, which becomes `$1` if it has none.
@@ -158,7 +160,8 @@ pub(super) const NEW_DATABASE_ID: &str = "
     INSERT INTO quorate_shards AS s (shard, turn) VALUES ('database', $1)
     ON CONFLICT (shard) DO UPDATE SET turn = s.turn RETURNING turn";
 
-/// Takes a shard that an operator has released, with the records that it has.
+/// Takes over a shard whose owner an operator or `FOLLOW` has left `NULL`, and recounts its
+/// records.
 pub(super) const ADOPT: &str = "
     UPDATE quorate_shards SET owner = $2, epoch = $3, is_opened = false, turn = turn + 1,
       records = r.records, bytes = r.bytes, reminded = r.reminded
@@ -169,7 +172,8 @@ pub(super) const ADOPT: &str = "
     ) r
     WHERE shard = $1 AND owner IS NULL";
 
-/// Adds or releases a shard of entries, if the shard `$7` of their actors is this holder's.
+/// Prepares a shard of entries for `ADOPT`: adds its row, or clears an owner other than `$2`. Does
+/// nothing unless this holder owns `$7`, the shard of the entries' actors.
 pub(super) const FOLLOW: &str = "
     INSERT INTO quorate_shards AS s (shard)
     SELECT $1 FROM quorate_shards WHERE shard = $7 AND owner = $2 AND epoch <= $3
@@ -178,8 +182,9 @@ pub(super) const FOLLOW: &str = "
 
 /// Waits for a write that has locked the shard's row, and fences all others that were sent.
 ///
-/// The turn jumps to the server's time in microseconds. After a fail-over, it so passes the turns
-/// that only the old primary had committed, and that one of its standbys may still show.
+/// The write counter jumps to the server's time in microseconds. After a fail-over, it therefore
+/// exceeds the values that only the old primary had committed, and that one of the old standbys may
+/// still show.
 pub(super) const OPEN: &str = concat!(
     "UPDATE quorate_shards s SET epoch = $3, is_opened = true,
        turn = greatest(turn + 1, (extract(epoch FROM now()) * 1000000)::bigint) WHERE",
@@ -187,13 +192,15 @@ pub(super) const OPEN: &str = concat!(
     "AND s.epoch <= $3 AND s.turn >= $6 RETURNING turn"
 );
 
-/// Skips the turns whose commits the database has lost, so that no turn is used twice.
-pub(super) const SKIP_LOST_TURNS: &str = "
+/// Raises the write counter past the commits that the database has lost, so that no value of the
+/// counter is used twice.
+pub(super) const SKIP_LOST_WRITES: &str = "
     UPDATE quorate_shards SET epoch = $3, turn = $6 + 1
     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND turn < $6";
 
-/// Skips a shard whose row is locked, and soon gives up at a locked record. Either would hold the
-/// other shards up. The setting ends with the transaction.
+/// Saves several shards at once. Skips a shard whose row is locked, and fails after 100 ms at a
+/// locked record, because waiting for either would delay the other shards. The `lock_timeout` ends
+/// with the transaction.
 pub(super) const SAVE_TOGETHER: &str = save!(
     "SELECT shard FROM quorate_shards WHERE shard = ANY($1::text[])
        AND (SELECT set_config('lock_timeout', '100ms', true)) IS NOT NULL
@@ -202,7 +209,8 @@ pub(super) const SAVE_TOGETHER: &str = save!(
 
 pub(super) const SAVE_ALONE: &str = save!("SELECT shard FROM writes");
 
-/// Deletes the records with the ids `$7`, guarded by the turn. Returns the next turn, or no row.
+/// Deletes the records with the ids `$7`. Returns the new write counter, or no row if the guard
+/// fails.
 pub(super) const DELETE: &str = concat!(
     "WITH replaced AS (
        SELECT count(*) AS records, coalesce(sum(bytes), 0)::bigint AS bytes,
@@ -261,7 +269,8 @@ pub(super) const CHILDREN: &str = page!(
     "id"
 );
 
-/// Finds the next shapes of both kinds: one step of a skip scan, which costs nothing for each key.
+/// Finds the lowest shape of states from `$7` on, and of arguments from `$8` on. This is one step
+/// of a skip scan, whose cost grows with the number of shapes and not with the number of keys.
 pub(super) const NEXT_SHAPES: &str = read!(
     "SELECT (SELECT state_shape FROM quorate_records
          WHERE shard = $1 AND state_shape IS NOT NULL AND state_shape >= $7 ORDER BY 1 LIMIT 1),

@@ -27,11 +27,11 @@ pub(crate) struct Postgres {
     runtime: Handle,
     /// The random part of the identities that this process makes.
     seed: u64,
-    /// Whether each shard stands for the entries of its actors.
+    /// Whether requests go to the entries of a shard's actors instead of the shard's records.
     is_for_rows: bool,
 }
 
-/// The database as one marker names it.
+/// The database, with the identity (the column `owner`) that a shard's marker has for it.
 struct ClaimedDatabase {
     database: Postgres,
     identity: StoreIdentity,
@@ -53,7 +53,8 @@ impl Postgres {
     }
 
     pub(super) async fn stored_id(&self) -> Queried<DatabaseId> {
-        // All holders ask at once, and writes of one row would wait for each other's commits.
+        // Read before writing, because all holders ask at once, and their writes of this one row
+        // would wait for each other's commits.
         let mut rows = self.pool.query(sql::DATABASE_ID, &[]).await?;
         if rows.is_empty() {
             let id = random::u64().cast_signed();
@@ -86,7 +87,8 @@ impl ExternalStore for Postgres {
         epoch: Epoch,
         known: Option<StoreIdentity>,
     ) -> Storing<StoreIdentity> {
-        // Repeated claims must be equal: a late one would replace the owner that the marker has.
+        // A repeated claim must compute the same owner. Otherwise, an earlier attempt that arrives
+        // late would replace the owner that was saved in the marker.
         let owner = mix(mix(self.seed ^ epoch.0) ^ known.unwrap_or_default().0.cast_unsigned());
         let rows = self.rows(shard, StoreIdentity(owner.cast_signed()), Some(epoch));
         Box::pin(async move { rows.pool.request(|| rows.claim(known)).await })

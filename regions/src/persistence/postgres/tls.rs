@@ -24,8 +24,8 @@ use super::verifier::{DatabaseVerifier, HostCheck};
 pub(super) struct TlsSettings {
     pub(super) authorities: PathBuf,
     pub(super) host_check: HostCheck,
-    /// Whether the password is bound to the certificate. A proxy that encrypts anew cannot pass
-    /// such a password on, so only a URL that demands it gets it.
+    /// Whether authentication uses channel binding, which ties it to the server's certificate. It
+    /// is on only if the URL demands it, because it fails behind a proxy that terminates TLS.
     pub(super) binds_channel: bool,
     /// The files with the certificate and the key of this client.
     pub(super) identity: Option<(PathBuf, PathBuf)>,

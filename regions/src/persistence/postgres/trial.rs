@@ -18,7 +18,7 @@ use super::saves;
 use super::statements as sql;
 use super::store::Postgres;
 
-/// The records of the scratch shard, and of one page of them.
+/// The number of records in the scratch shard.
 const RECORDS: usize = 3_000;
 const PAGE: u16 = 100;
 /// The number of times that a save of the old holder meets the takeover by a new one.
@@ -96,7 +96,10 @@ impl DatabaseTrial {
             ),
             ("count records and types", Box::pin(self.count())),
             ("open the rows of tables", Box::pin(self.open_entries())),
-            ("go on after lost commits", Box::pin(self.skip_lost_turns())),
+            (
+                "go on after lost commits",
+                Box::pin(self.skip_lost_writes()),
+            ),
             ("fence the earlier holder", Box::pin(self.take_over())),
             ("delete and release a shard", Box::pin(self.release())),
             ("set the isolation level", Box::pin(self.set_isolation())),
@@ -204,14 +207,14 @@ impl DatabaseTrial {
         self.open_after_repair(&entries).await
     }
 
-    async fn skip_lost_turns(&self) -> Queried<()> {
+    async fn skip_lost_writes(&self) -> Queried<()> {
         let lose = "UPDATE quorate_shards SET turn = 0 WHERE shard = $1";
         self.holder.query(lose, &[]).await?;
-        self.holder.query(sql::SKIP_LOST_TURNS, &[]).await?;
+        self.holder.query(sql::SKIP_LOST_WRITES, &[]).await?;
         self.holder.open().await
     }
 
-    /// Lets a save race with each takeover. The new holder must see it if it was confirmed.
+    /// Races a save against each takeover. The new holder must see the save if it was confirmed.
     async fn take_over(&self) -> Queried<()> {
         let mut old = self.holder_of(2);
         old.open().await?;
@@ -266,7 +269,7 @@ impl DatabaseTrial {
         self.holder.query(shards, &[&entries.shard]).await.map(drop)
     }
 
-    /// Opens a shard whose first attempt may only prepare the second, as the writer would.
+    /// Opens a shard with one retry, because the first attempt may only repair the shard's row.
     async fn open_after_repair(&self, rows: &DatabaseRows) -> Queried<()> {
         match rows.open().await {
             Err(DatabaseError::Mismatch | DatabaseError::Aborted(_)) => rows.open().await,

@@ -147,7 +147,8 @@ fn authorities(
     let system = matches!(mode, Some("require" | "verify-full")).then_some("system");
     match (ca, root.or(system)) {
         (Some(ca), _) => Ok(Some(ca.into())),
-        // Anybody gets a certificate for some name from a public authority.
+        // `verify-ca` skips the host name, and anybody can get a certificate for some other name
+        // from a public authority.
         (None, Some("system")) if mode == Some("verify-ca") => {
             Err("has sslrootcert=system; write sslmode=verify-full with it")
         }
@@ -174,7 +175,8 @@ fn hosts(url: &Config, port: Option<&Parameter<'_>>) -> Option<Vec<DatabaseHost>
         names.extend(addresses.iter().map(|it| Host::Tcp(it.to_string())));
     }
     let count = names.len();
-    // The client appends the parameter `port` to the ports of `postgres://HOST`, which it replaces.
+    // The parameter `port` must replace the ports of `postgres://HOST`, but the client's parser
+    // appends it to them, so keep only the appended ports.
     if let Some(port) = port.filter(|_| ports.len() > count) {
         ports = &ports[ports.len().checked_sub(port.value.split(',').count())?..];
     }
@@ -188,7 +190,7 @@ fn hosts(url: &Config, port: Option<&Parameter<'_>>) -> Option<Vec<DatabaseHost>
     fits.then(|| names.into_iter().enumerate().map(host).collect())
 }
 
-/// Copies all other parameters, because the client has no method that removes a host.
+/// Copies all parameters but the hosts, because the client has no method that removes a host.
 fn without_hosts(url: &Config) -> Config {
     let mut copy = Config::new();
     copy.application_name(url.get_application_name().unwrap_or("quorate"))

@@ -60,7 +60,8 @@ impl DatabaseVerifier {
     fn direct<'a>(&self, der: &'a CertificateDer<'_>, now: UnixTime) -> Option<Certificate<'a>> {
         let certificate = Certificate::parse(der).filter(|it| it.is_valid_at(now))?;
         let (signed, signature) = (certificate.signed, certificate.signature);
-        // Nothing here would hold a common name to the constraints of an authority.
+        // Skip authorities with name constraints, because this code does not check a common name
+        // against such constraints.
         let mut signers = self
             .roots
             .roots
@@ -89,7 +90,9 @@ impl ServerCertVerifier for DatabaseVerifier {
             verify_server_cert_signed_by_trust_anchor(it, roots, intermediates, now, all)
         });
         if let Err(error) = chain {
-            // Extensions may restrict a certificate, and only rustls reads them.
+            // Only rustls checks the extensions that may restrict a certificate. So overrule it
+            // only for version 1, which has no extensions, or for a certificate that is itself an
+            // authority.
             let is_exempt =
                 |it: &Certificate<'_>| it.is_version_1 || self.authorities.contains(der);
             self.direct(der, now).filter(is_exempt).ok_or(error)?;

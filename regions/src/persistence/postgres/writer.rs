@@ -1,10 +1,11 @@
-//! The task that opens a shard and writes to it. Saves that arrive during a write share the next.
+//! The task that opens a shard and writes to it. Saves that arrive during a write are batched into
+//! the next write.
 //!
 //! ```text
 //! unsettled --open--> settled --write is sent--> unsettled --answer--> settled
 //! ```
 //!
-//! While the shard is settled, no write that was sent can still take effect. Reads wait for that.
+//! A shard is *settled* while no write that was sent can still commit. Reads wait for that state.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -37,7 +38,7 @@ pub(super) struct WriterJob {
 
 pub(super) enum WriterTask {
     Save(Vec<RowChange>),
-    /// Waits until each earlier save has taken effect, or never will.
+    /// Waits until each earlier save has been committed, or never will be.
     Settle,
     /// Opens the shard again, because a read has failed.
     Reopen,
@@ -67,9 +68,9 @@ impl DatabaseWriter {
             let needs_review = tokio::select! {
                 job = jobs.recv() => {
                     let Some(job) = job else { return };
-                    let turn = self.rows.turn();
+                    let write_counter = self.rows.write_counter();
                     self.serve(batch(job, &mut jobs)).await;
-                    self.rows.turn() != turn
+                    self.rows.write_counter() != write_counter
                 }
                 () = sleep_until(review_at.unwrap_or_else(Instant::now)), if review_at.is_some() => {
                     review_at = None;
