@@ -1,7 +1,8 @@
 //! The data of all keys of a shard as one map, which is the saved state of the shard's singleton.
 //!
-//! Releases with format 1 know no other form, so a shard keeps its map until they are gone. Saves
-//! at the same time share one save of the map. The map has no times, so no lifetime ends here.
+//! Releases with format 1 know no other form, so a shard keeps its map until no node runs such a
+//! release. Concurrent saves share one save of the map. The map stores no expiry times, so its
+//! records never expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use crate::records::{Agenda, DuePage, Record, SavedShapes, ShardTotals, WallTime
 /// An upper bound for what an entry takes in the encoded map, besides its key and its bytes.
 const ENTRY_BYTES: usize = 96;
 
-/// The key under which the unused map of a marker has the hold of a restore.
+/// The key under which a restore's hold is stored in the otherwise unused map of a marker.
 const HOLD_KEY: &str = "hold";
 
 /// The map in its saved form, with the list of children.
@@ -48,7 +49,7 @@ impl SavedStates {
         Some(self.states.remove(HOLD_KEY)?.bytes)
     }
 
-    /// Encodes the map without a schema, for which the bound on its size leaves no room.
+    /// Encodes the map without a schema, because a full map leaves no room for one in a state.
     fn encode(&self) -> StoredState {
         StoredState {
             shape: StoredState::shape_of::<Self>(),
@@ -109,7 +110,8 @@ impl SavedStates {
             .filter_map(|key| Some((key, self.record(key)?)))
     }
 
-    /// Returns the shapes of all entries. The shape of reminders keeps the shard from old nodes.
+    /// Returns the shapes of all entries. For a state that is packed with its reminders, that
+    /// includes the packed shape, so that old nodes which cannot unpack it do not get the shard.
     fn shapes(&self) -> SavedShapes {
         let reminded = self
             .states
@@ -132,7 +134,7 @@ fn entry_bytes(key: &str, entry: &ShapedBytes) -> usize {
     ENTRY_BYTES + key.len() + entry.bytes.len()
 }
 
-/// A map as a store of records. The caller lets the saves of one key take turns.
+/// A map as a store of records. The caller must not run two saves of one key at the same time.
 #[derive(Clone)]
 pub(in crate::persistence) struct MapStore(Arc<SharedMap>);
 
@@ -146,11 +148,11 @@ impl MapStore {
                 states: Some(states),
                 ..Map::default()
             }),
-            turn: tokio::sync::Mutex::new(()),
+            store_lock: tokio::sync::Mutex::new(()),
         }))
     }
 
-    /// Returns a store for reading the map of a marker.
+    /// Returns a store for reading the read-only map in a marker of the stage `Importing`.
     pub(super) fn frozen(states: SavedStates) -> Self {
         Self::new(Arc::new(MemoryStore::default()), states)
     }
@@ -246,7 +248,7 @@ struct SharedMap {
     /// Under its own lock, because the manager must not wait while the map is encoded.
     shapes: Mutex<SavedShapes>,
     /// Held by the task that loads or saves the map.
-    turn: tokio::sync::Mutex<()>,
+    store_lock: tokio::sync::Mutex<()>,
 }
 
 #[derive(Default)]
@@ -262,8 +264,9 @@ struct Map {
 }
 
 impl SharedMap {
-    /// Loads the map if it is not there, and saves changes that nobody waits for any more: an actor
-    /// must not start from a state that can be lost. The caller has the turn.
+    /// Reloads the map after a failed save, and saves pending changes, even those that no caller
+    /// waits for any more: an actor must not start from a state that can be lost. The caller must
+    /// have locked `store_lock`.
     async fn settle(&self) -> Result<(), SaveError> {
         if self.map.lock().states.is_none() {
             let states = SavedStates::decode(self.store.load().await?)?;
@@ -273,7 +276,7 @@ impl SharedMap {
         self.commit().await
     }
 
-    /// Saves the map if it has changed. The caller has the turn.
+    /// Saves the map if it has changed. The caller must have locked `store_lock`.
     async fn commit(&self) -> Result<(), SaveError> {
         let (last, state) = {
             let map = self.map.lock();
@@ -296,11 +299,11 @@ impl SharedMap {
         saved
     }
 
-    /// Returns a part of the map, of which all is saved.
+    /// Saves the pending changes, and then calls `read` on the map.
     async fn read<T>(&self, read: impl FnOnce(&SavedStates) -> T) -> Result<T, SaveError> {
-        let _turn = self.turn.lock().await;
+        let _guard = self.store_lock.lock().await;
         if self.settle().await.is_err() {
-            // The change of another actor was not saved. Without it, the map is loaded again.
+            // Saving another actor's change may have failed. The second call reloads the map.
             self.settle().await?;
         }
         let map = self.map.lock();
@@ -317,20 +320,20 @@ impl SharedMap {
         change: impl FnOnce(&mut SavedStates) -> Result<(), SaveError>,
     ) -> Result<(), SaveError> {
         if self.map.lock().states.is_none() {
-            let _turn = self.turn.lock().await;
+            let _guard = self.store_lock.lock().await;
             self.settle().await?;
         }
         let own = {
             let mut map = self.map.lock();
-            // Another save has failed in this moment.
+            // The map is `None` if another task's save has failed since the check above.
             change(map.states.as_mut().ok_or(SaveError::InDoubt)?)?;
             map.changed += 1;
             map.changed
         };
-        let _turn = self.turn.lock().await;
+        let _guard = self.store_lock.lock().await;
         let Map { saved, failed, .. } = *self.map.lock();
         match own {
-            // Another task has saved it.
+            // Another task's save may have covered this change while this task waited for the lock.
             _ if own <= failed => Err(SaveError::InDoubt),
             _ if own <= saved => Ok(()),
             _ => self.commit().await,
@@ -359,7 +362,7 @@ mod tests {
         let identity_bytes = 2 * size_of_val(&marker.identity);
         for length in [0, 7, 50, 1_000, 500_000, STATE_BYTES_MAX - ENTRY_BYTES - 1] {
             let mut all = SavedStates::default();
-            // Each `set` counts all entries, so only the last ones take that way.
+            // Insert the entries that surely fit directly, because each `set` scans the whole map.
             let sure = STATE_BYTES_MAX / (ENTRY_BYTES + 5 + length);
             let (shape, bytes) = (u64::MAX, vec![255; length]);
             let entry = ShapedBytes { shape, bytes };

@@ -1,7 +1,8 @@
 //! The stores of a shard for the time between two saves of its marker.
 //!
-//! During a move, a key without a record in the store has the record of the source. So a delete
-//! must leave something behind, or the source would revive the key: it saves a *blank* record.
+//! During a move, a key without a record in the new store is looked up in the source. So a delete
+//! saves a *blank* record, without state or arguments. If it removed the record, the next read
+//! would find the source's record again.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -61,14 +62,15 @@ impl StoreLayout {
             return own.await;
         };
         let (own, other) = try_join(own, source.keys(from, limit)).await?;
-        // Beyond the end of the shorter page, keys would be missing.
+        // Stop where the first of the two pages ends, because that store's later keys are unknown.
         let next = own.next.into_iter().chain(other.next).min();
         let mut keys = union(own.keys, other.keys);
         keys.retain(|key| next.as_ref().is_none_or(|next| key < next));
         Ok(KeyPage { keys, next })
     }
 
-    /// Lists an agenda of both stores. Expiries wait while blank records must stay.
+    /// Lists the due keys of both stores. Lists no expiries while there is a source, because blank
+    /// records count as expired, and deleting them would uncover the source's records.
     pub(in crate::persistence) async fn due(
         &self,
         agenda: Agenda,

@@ -6,11 +6,14 @@
 //! Settled in store A --> Copying(A) ------> Cleaning(A) ------> Settled in store B
 //! ```
 //!
-//! The bytes are the format version, the marker, and in `Importing` the frozen map. They are stored
-//! for ever. A frozen map is shorter than its old form, so a full map leaves room for the marker.
-//! The marker of a shard with rows has the same bytes under version 4, which older nodes refuse.
-//! One with a named database has version 6, and its last three fields before the map (P2).
-//! Outside of `Importing`, no release reads the map, and it may have the hold of a restore (B14).
+//! The bytes are the format version, the marker, and a map. In `Importing`, that map is a read-only
+//! (`frozen`) copy of the shard's map of format 1. The copy has a shorter encoding than the
+//! original, so even a full map leaves room for the marker. In other stages no release reads
+//! records from the map, so it can carry the hold of a restore (B14).
+//!
+//! Markers are stored for ever. The marker of a shard with rows has the same bytes under version 4,
+//! which older nodes refuse. A marker with a named database has version 6, and stores the three
+//! fields that serde skips just before the map (P2).
 
 use quorate::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
@@ -30,7 +33,8 @@ pub(crate) struct Marker {
     pub(crate) store: StoreName,
     pub(crate) identity: StoreIdentity,
     pub(crate) stage: MoveStage,
-    /// Whether a holder must open the rows. It is set before the first row, and stays.
+    /// Whether a holder must open the store of rows. Set before the first row is saved, and never
+    /// cleared.
     #[serde(skip)]
     pub(crate) has_rows: bool,
     /// The identity in the store that the records are leaving.
@@ -49,7 +53,8 @@ pub(crate) enum MoveStage {
     Importing,
     /// A key without a record is looked up in this store, which no longer changes.
     Copying(StoreName),
-    /// All keys are copied. The blank records are being deleted, and all records of this store.
+    /// All keys are copied. The mover is deleting the blank records in the new store, and all
+    /// records in the source, which is named here unless it was the map.
     Cleaning(Option<StoreName>),
 }
 
@@ -59,7 +64,7 @@ impl Marker {
         split: Self::split_hold,
     };
 
-    /// Returns the marker of a shard that has had none.
+    /// Returns the first marker of a shard.
     pub(in crate::persistence) fn first(store: StoreName, confinement: Confinement) -> Self {
         Self {
             store,
@@ -79,7 +84,7 @@ impl Marker {
         }
     }
 
-    /// Returns the store, and the one that the records are leaving.
+    /// Returns the store that the records are leaving, if any, and then the marker's own store.
     pub(crate) fn stores(&self) -> impl Iterator<Item = &StoreName> {
         let left = match &self.stage {
             MoveStage::Cleaning(left) => left.as_ref(),
@@ -99,8 +104,9 @@ impl Marker {
         self.stores().any(StoreName::is_named)
     }
 
-    /// Returns the marker that begins a move, before its store is claimed. Without a new
-    /// confinement, the operator lets the records leave their present one (J2).
+    /// Returns the marker that begins a move, before its store is claimed. The confinement `new`
+    /// must not be wider than the present one. `None` means that the operator ends the confinement
+    /// (J2).
     pub(super) fn towards(
         &self,
         to: StoreName,
@@ -137,7 +143,7 @@ impl Marker {
         Self { stage, ..self }
     }
 
-    /// Reads the marker in a state without its map, so the cost is the same for all states.
+    /// Reads only the marker of a state, so the cost does not depend on the size of the map.
     pub(crate) fn peek(shape: u64, bytes: &[u8]) -> Option<Self> {
         Some(Self::take(bytes).ok().filter(|_| shape == MARKER_SHAPE)?.0)
     }

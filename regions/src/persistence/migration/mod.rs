@@ -1,7 +1,16 @@
 //! Takes the records of a shard from one store to another, while the shard runs (K14).
 //!
+//! A *store* is the regions or a database. The shard's *marker* names the store that takes its
+//! saves, and its *identity* there: the number under which it has *claimed* a database (P3). During
+//! a move, the *source* is the store that the records are leaving, and a delete saves a *blank*
+//! record, which hides the source's record of that key.
+//!
+//! The *map* is the form in which format 1 saves all keys of a shard as one state. *Rows* are the
+//! data that actors store apart from their states, such as tables. A *confinement* lists the only
+//! regions that may have the shard's data (J1). A save is *in doubt* if its outcome is unknown.
+//!
 //! - `marker`: the shard's own saved state, which names the store.
-//! - `format_1`: the form of that state in format 1, which has the data of all keys.
+//! - `format_1`: the map, which is that state in format 1 and has the data of all keys.
 //! - `layout`: finds a record while the shard has one store or two.
 //! - `mover`: opens the stores, and copies the records; `progress` answers operators.
 //! - `spread`: chooses among several databases.

@@ -33,7 +33,7 @@ const PAGE_KEYS: u16 = 128;
 /// An operator's request to move one shard.
 pub(in crate::persistence) struct MoveRequest {
     pub(super) to: StoreName,
-    /// The confinement afterwards; `None` if the operator lets the records leave theirs (J2).
+    /// The confinement after the move; `None` if the operator ends the confinement (J2).
     pub(super) confinement: Option<Confinement>,
     pub(super) begun: oneshot::Sender<Result<(), SaveError>>,
 }
@@ -84,7 +84,7 @@ impl Mover {
             };
             match error {
                 SaveError::Failed(why) => self.records.set_failure(Some(why)),
-                // A few saves in doubt belong to each end of a lease.
+                // Saves in doubt are normal when a lease ends, so report them only if they persist.
                 SaveError::InDoubt if backoff.peek() < PAUSE_MAX => {}
                 error => self.records.set_failure(Some(error.to_string())),
             }
@@ -148,7 +148,7 @@ impl Mover {
             let store = match backend.first_database().await? {
                 Some(database) => database,
                 None => match backend.first_store().await {
-                    // The next attempt reports that this node's file lacks the list.
+                    // The next attempt reports that this node's configuration lacks `databases`.
                     StoreName::Named(_) => return Ok(()),
                     store => store,
                 },
@@ -193,7 +193,7 @@ impl Mover {
         } else if let MoveStage::Cleaning(source) = &marker.stage {
             self.delete_blanks(&layout.store).await?;
             if let Some(rows) = &layout.rows {
-                // The list deletes the blank rows.
+                // Listing the agenda also deletes the blank rows.
                 rows.agenda(None, 1).await?;
             }
             if let Some(source) = source {
@@ -205,7 +205,7 @@ impl Mover {
         Ok(None)
     }
 
-    /// Saves that the shard has rows. Requests need not wait, because their stores stay.
+    /// Sets `has_rows` in the marker. Requests need not wait, because their stores do not change.
     async fn add_rows(
         &mut self,
         mut marker: Marker,
@@ -215,7 +215,7 @@ impl Mover {
         self.save_marker(marker, map).await
     }
 
-    /// Empties the source of a move. A store that the file has dropped keeps its records.
+    /// Empties the source of a move. A store that is no longer configured keeps its records.
     async fn leave(&mut self, source: &StoreName, marker: &Marker) -> Result<(), SaveError> {
         let (backend, identity) = (Arc::clone(&self.records.backend), marker.source_identity);
         // The next marker forgets this identity, so a move back needs a new claim (P3).
@@ -253,7 +253,8 @@ impl Mover {
         let marker = self.claim(marker, Some(from.identity)).await?;
         let are_databases = marker.stores().all(|it| *it != StoreName::Regions);
         if marker.identity != from.identity {
-            // The target is new and empty. Opening it makes the claim final, so that waits.
+            // The target is new and empty. Do not open it before the marker is saved, because
+            // opening makes the claim final.
             self.close(&to);
             if to.is_named() && !are_databases && from.identity != StoreIdentity::default() {
                 // A move from `[postgres]` has left a claim there, which would block a move back.
@@ -264,7 +265,7 @@ impl Mover {
         } else if are_databases {
             return Err(SaveError::Failed(same_database(&from.store, &to)));
         } else {
-            // A record from an earlier time would hide the source's, or revive its key.
+            // Clear the target: a leftover record would hide the source's, or revive a deleted key.
             let target = self.store(&to, marker.identity)?;
             self.clear(&target).await?;
         }
@@ -295,7 +296,7 @@ impl Mover {
         })
     }
 
-    /// Saves a marker while all requests wait, and freezes `map` in it.
+    /// Saves a marker, with a read-only copy of `map` in it, while all requests wait.
     async fn switch(&mut self, marker: Marker, map: Option<&MapStore>) -> Result<(), SaveError> {
         let records = Arc::clone(&self.records);
         let _gate = records.gate.write().await;
@@ -322,7 +323,8 @@ impl Mover {
         self.publish(access).and(saved)
     }
 
-    /// Settles a save in doubt: no later holder can find another marker than the loaded one (L31).
+    /// Loads the marker after a save in doubt. The load decides the outcome of that save, because
+    /// no later holder can find another marker than the loaded one (L31).
     async fn reload(&mut self) -> Result<StoreAccess, SaveError> {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
         self.access(marker, map)
@@ -438,7 +440,7 @@ impl Mover {
 
     async fn delete_blanks(&self, store: &Arc<dyn ShardStore>) -> Result<(), SaveError> {
         let delete = |key: String| async move {
-            let _turn = self.records.locks.lock(&key).await;
+            let _guard = self.records.locks.lock(&key).await;
             match store.load(&key).await?.record {
                 Some(record) if is_blank(&record) => store.save(&key, None).await,
                 _ => Ok(()),

@@ -21,14 +21,14 @@ const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The place of a shard's records, as its holder reports it to operators.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ShardStorage {
-    /// `None` while the shard works on its map.
+    /// `None` while the shard still keeps its data in the map of format 1.
     pub(crate) store: Option<StoreName>,
     /// The store from which records are being copied.
     pub(crate) source: Option<StoreName>,
     pub(crate) is_moving: bool,
-    /// The contents of the map, until all of them are imported.
+    /// The totals of the map, until all its records are imported.
     pub(crate) map: Option<ShardTotals>,
-    /// The keys with a reminder that the program cannot read, as far as they are noted.
+    /// The number of keys known to have a reminder that the program cannot read.
     pub(crate) undeliverable: u64,
     /// The reason why the move does not advance.
     pub(crate) problem: Option<String>,
@@ -55,7 +55,8 @@ impl ShardRecords {
         })
     }
 
-    /// Begins a move, unless one is under way or the records are there. Returns the progress.
+    /// Begins a move, unless one is under way or the records are already in `to` with the wanted
+    /// confinement. Returns the progress.
     pub(crate) async fn move_to(
         &self,
         to: &StoreName,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::config::StoreName;
 use crate::id::SHARDS;
 
-/// Follows the stores in the text of an order that may take data out of its confinement.
+/// The suffix of a `MoveOrder` in text form, if the move may take data out of its confinement.
 const LEAVES: &str = " --leave-confinement";
 
 /// The stores to which an operator moves shards. Its text travels between nodes.
@@ -38,8 +38,8 @@ pub(crate) enum ShardPresence {
 pub(crate) struct DatabaseId(pub(crate) i64);
 
 impl MoveOrder {
-    /// Returns the store of each shard after the move. Shards stay while their store has room, so
-    /// the result is the same when some of them have moved already.
+    /// Returns the store of each shard after the move. A shard stays unless its store has more than
+    /// an equal share, so the result is the same when some shards have moved already.
     pub(crate) fn targets(&self, present: &[Option<StoreName>]) -> Vec<StoreName> {
         let mut free: Vec<_> = self.stores.iter().cycle().take(present.len()).collect();
         free.sort();
@@ -71,8 +71,8 @@ pub(super) fn same_database(one: &StoreName, other: &StoreName) -> String {
     )
 }
 
-/// Returns the database for the shard with this number, which has no marker; `None` if its name
-/// lists none. `found` has the answers of the databases, also of those that are not listed.
+/// Chooses the database for the shard `number`, which has no marker yet; `None` if `listed` is
+/// empty. `found` has the shard's presence in each database, including unlisted ones.
 pub(in crate::persistence) fn first_database(
     number: usize,
     listed: &[StoreName],

@@ -1,4 +1,4 @@
-//! Moves under requests, with a fault at each step in turn. The stores are in memory.
+//! Tests moves under requests, with one run for a fault at each step. The stores are in memory.
 
 mod bytes;
 mod lifetimes;
@@ -41,7 +41,7 @@ const LIFETIME: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Copy)]
 struct Fault {
     step: u64,
-    has_effect: bool,
+    is_applied: bool,
     ends_lease: bool,
 }
 
@@ -82,14 +82,14 @@ impl Holder {
         (*seed >> 33) % below
     }
 
-    fn step<T: Send + 'static>(&self, effect: impl FnOnce(&mut World) -> T) -> Storing<T> {
+    fn step<T: Send + 'static>(&self, apply: impl FnOnce(&mut World) -> T) -> Storing<T> {
         let latency = Duration::from_millis(1 + self.random(8));
         let mut world = self.world.lock();
         world.steps += 1;
         let fault = world.fault.filter(|it| it.step == world.steps);
-        let has_effect = world.epoch == self.epoch && fault.is_none_or(|it| it.has_effect);
-        let result = has_effect
-            .then(|| effect(&mut world))
+        let is_applied = world.epoch == self.epoch && fault.is_none_or(|it| it.is_applied);
+        let result = is_applied
+            .then(|| apply(&mut world))
             .filter(|_| fault.is_none());
         world.epoch += u64::from(fault.is_some_and(|it| it.ends_lease));
         Box::pin(async move {
@@ -100,9 +100,9 @@ impl Holder {
 
     fn rows<T: Send + 'static>(
         &self,
-        effect: impl FnOnce(&mut BTreeMap<String, Record>) -> T,
+        apply: impl FnOnce(&mut BTreeMap<String, Record>) -> T,
     ) -> Storing<T> {
-        self.step(|world| effect(&mut world.stores[self.store]))
+        self.step(|world| apply(&mut world.stores[self.store]))
     }
 }
 
@@ -334,7 +334,7 @@ impl Run {
             ] {
                 run.move_under_requests(&to.into()).await?;
                 run.check_stores(to, from)?;
-                // Saves in doubt appear in the store that was cleaned.
+                // Imitate saves in doubt that reach the old store after it was emptied.
                 let stale = [SLEEPER, "deleted"].map(|key| (key.to_owned(), record(0)));
                 run.holder.world.lock().stores[from as usize].extend(stale);
             }
@@ -460,12 +460,12 @@ async fn a_move_fails_no_request_and_revives_a_key_only_without_blank_records() 
 #[tokio::test(start_paused = true)]
 async fn a_move_loses_and_revives_nothing_whichever_step_is_in_doubt_or_the_last_of_its_holder() {
     let kinds = [(false, false), (false, true), (true, false), (true, true)];
-    for (seed, (has_effect, ends_lease)) in (0..).zip(kinds) {
+    for (seed, (is_applied, ends_lease)) in (0..).zip(kinds) {
         let steps = Run::play(seed, None, None).await;
         for step in 1..=steps.expect("no fault") {
             let fault = Fault {
                 step,
-                has_effect,
+                is_applied,
                 ends_lease,
             };
             let result = Run::play(seed, Some(fault), None).await;

@@ -74,7 +74,7 @@ async fn a_state_is_not_reported_absent_while_its_delete_is_in_doubt() {
     let delete = holder.world.lock().steps + 2;
     holder.world.lock().fault = Some(Fault {
         step: delete,
-        has_effect: false,
+        is_applied: false,
         ends_lease: false,
     });
     assert_eq!(has(&records, "a").await, Err(SaveError::InDoubt));

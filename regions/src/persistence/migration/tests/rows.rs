@@ -1,4 +1,4 @@
-//! Moves of rows under reads and writes, with a fault at each step in turn.
+//! Tests moves of rows under reads and writes, with one run for a fault at each step.
 
 use std::sync::Weak;
 
@@ -142,13 +142,13 @@ async fn play(seed: u64, fault: Option<Fault>) -> u64 {
 #[tokio::test(start_paused = true)]
 async fn a_move_loses_and_revives_no_row_whichever_step_is_in_doubt_or_the_last_of_its_holder() {
     let kinds = [(false, false), (false, true), (true, false), (true, true)];
-    for (seed, (has_effect, ends_lease)) in (0..).zip(kinds) {
+    for (seed, (is_applied, ends_lease)) in (0..).zip(kinds) {
         for step in 1..=play(seed, None).await {
             play(
                 seed,
                 Some(Fault {
                     step,
-                    has_effect,
+                    is_applied,
                     ends_lease,
                 }),
             )
