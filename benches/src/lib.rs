@@ -14,6 +14,7 @@
 //!   streams     a stream beside a channel, which the peers have no part in
 //!   attached    a stream that feeds an actor, beside kameo's
 //!   turns       ratios from short turns, in place of criterion
+//!   counts      instructions and other counts, and their committed bounds
 //!   figures     prints the figures that `README.md` publishes
 //! ```
 //!
@@ -24,6 +25,7 @@ use tokio::runtime::{Builder, Runtime};
 
 #[cfg(feature = "criterion")]
 pub mod attached;
+pub mod counts;
 pub mod figures;
 pub mod framework;
 pub mod frameworks;
