@@ -23,7 +23,7 @@ use crate::storage::{
 };
 
 /// The most batches of one sender that are under way, each for another receiver. Effects do not
-/// count, because they may wait long for their turn. The room of the outbox bounds them.
+/// count, because they may wait long for a worker. The room of the outbox bounds them.
 const BATCHES_MAX: usize = 1_024;
 
 /// The sender on whose behalf messages are delivered.
