@@ -138,6 +138,17 @@ pub(crate) fn encode<T: Serialize + ?Sized>(
     postcard::to_stdvec(&(version.0, value))
 }
 
+/// As [`encode`], in one allocation of the exact size. This compiles a second encoder for the type,
+/// so it is only for the values that each save writes.
+pub(crate) fn encode_exactly<T: Serialize>(
+    version: FormatVersion,
+    value: &T,
+) -> postcard::Result<Vec<u8>> {
+    let (value, size) = ((version.0, value), postcard::ser_flavors::Size::default());
+    let size = postcard::serialize_with_flavor(&value, size)?;
+    postcard::to_io(&value, Vec::with_capacity(size))
+}
+
 /// Decodes a value. Returns its version, too.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<(FormatVersion, T), DecodeError> {
     let (version, bytes) = take_version(bytes)?;

@@ -232,15 +232,21 @@ impl Scope {
             Self::Region(region) | Self::Membership(region) => Some(region),
         }
     }
+
+    /// Returns the two parts of this scope's text, which is also in the keys of stored rows.
+    pub(crate) fn texts(&self) -> (&'static str, &str) {
+        match self {
+            Self::Global => ("global", ""),
+            Self::Region(region) => ("region:", region.as_str()),
+            Self::Membership(region) => ("membership:", region.as_str()),
+        }
+    }
 }
 
 impl fmt::Display for Scope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Global => f.write_str("global"),
-            Self::Region(region) => write!(f, "region:{region}"),
-            Self::Membership(region) => write!(f, "membership:{region}"),
-        }
+        let (kind, region) = self.texts();
+        write!(f, "{kind}{region}")
     }
 }
 

@@ -9,7 +9,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::attachment::AttachedText;
 
@@ -39,8 +39,7 @@ const RESOURCE_RULE: &str =
 macro_rules! name_type {
     ($(#[$doc:meta])* $name:ident, $is_inner:ident, $rule:ident, $text:ty) => {
         $(#[$doc])*
-        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-        #[serde(try_from = "String", into = "String")]
+        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub struct $name(pub(crate) $text);
 
         impl $name {
@@ -73,6 +72,18 @@ macro_rules! name_type {
         impl From<$name> for String {
             fn from(name: $name) -> Self {
                 name.as_str().into()
+            }
+        }
+
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(&self.0)
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                deserializer.deserialize_string(NameVisitor(Self::new))
             }
         }
 
@@ -136,6 +147,25 @@ pub(crate) type DatabaseName = RegionName;
 impl From<&NodeName> for ResourceName {
     fn from(node: &NodeName) -> Self {
         Self(Arc::clone(&node.0))
+    }
+}
+
+/// Decodes a name without a temporary `String`, because each save has the name of its shard.
+struct NameVisitor<T>(fn(&str) -> Result<T, NameError>);
+
+impl<T> de::Visitor<'_> for NameVisitor<T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+        self.0(text).map_err(E::custom)
+    }
+
+    fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<T, E> {
+        self.visit_str(&String::from_utf8_lossy(bytes))
     }
 }
 

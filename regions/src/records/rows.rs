@@ -51,17 +51,23 @@ pub(crate) struct ShardRows {
     /// The label below which the holder has given its saves up.
     pub(super) oldest: Option<SaveLabel>,
     pub(super) totals: ShardTotals,
+    /// The key of this row, which [`read`](Self::read) sets for [`change`](Self::change).
+    #[serde(skip)]
+    own_key: Bytes,
 }
 
 impl ShardRows {
     pub(super) fn read(table: &dyn RowTable, id: &ResourceId) -> io::Result<Self> {
-        Ok(get(table, &shard_key(id))?.unwrap_or_else(|| Self {
+        let own_key = shard_key(id);
+        let row = get(table, &own_key)?.unwrap_or_else(|| Self {
             id: id.clone(),
             number: 0,
             fence: None,
             oldest: None,
             totals: ShardTotals::default(),
-        }))
+            own_key: Bytes::new(),
+        });
+        Ok(Self { own_key, ..row })
     }
 
     /// Lets `change` write rows of this shard, and stores the shard's own row after it.
@@ -75,7 +81,7 @@ impl ShardRows {
             put(table, vec![COUNT].into(), &self.number)?;
         }
         let changed = change(&mut self, table)?;
-        put(table, shard_key(&self.id), &self)?;
+        put(table, std::mem::take(&mut self.own_key), &self)?;
         Ok(changed)
     }
 
@@ -207,10 +213,11 @@ impl ShardRows {
             table.note_deletion();
         }
         let bucket = bucket_of(key);
-        let mut summary = self.bucket(table, bucket)?;
+        let summary_key = self.key(BUCKET, &[&[bucket]]);
+        let mut summary = get(table, &summary_key)?.unwrap_or_default();
         self.count(table, &mut summary, key, old, false)?;
         self.count(table, &mut summary, key, &new, true)?;
-        put(table, self.key(BUCKET, &[&[bucket]]), &summary)?;
+        put(table, summary_key, &summary)?;
         if let Some(large) = new.record.take_if(|_| is_large(new.head)) {
             put(table, self.key(LARGE, &[key.as_bytes()]), &large)?;
         } else if is_large(old.head) {
@@ -306,7 +313,9 @@ impl ShardRows {
 }
 
 fn shard_key(id: &ResourceId) -> Bytes {
-    [&[SHARD], id.to_string().as_bytes()].concat().into()
+    let (scope, region) = id.scope.texts();
+    let [scope, region, name] = [scope, region, id.name.as_str()].map(str::as_bytes);
+    [&[SHARD], scope, region, b"/", name].concat().into()
 }
 
 fn is_large(head: Head) -> bool {
@@ -324,8 +333,8 @@ fn get<T: DeserializeOwned>(table: &dyn RowTable, key: &[u8]) -> io::Result<Opti
 }
 
 fn put(table: &mut dyn RowTableMut, key: Bytes, value: &impl Serialize) -> io::Result<()> {
-    let value = format::encode(FormatVersion::RECORDS, value).map_err(io::Error::other)?;
-    table.set(key, Some(value.into_boxed_slice().into()))
+    let value = format::encode_exactly(FormatVersion::RECORDS, value).map_err(io::Error::other)?;
+    table.set(key, Some(value.into()))
 }
 
 fn decode<T: DeserializeOwned>(value: &[u8]) -> io::Result<T> {

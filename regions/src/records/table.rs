@@ -1,5 +1,6 @@
 //! The ordered table of bytes in which a replica keeps its records.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Bound;
@@ -12,7 +13,7 @@ pub type RowIter<'a> = Box<dyn Iterator<Item = io::Result<(Bytes, Bytes)>> + 'a>
 /// A table at one position of the log. An error means that the disk has failed.
 pub trait RowTable {
     /// Returns the value of a key.
-    fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>>;
+    fn get(&self, key: &[u8]) -> io::Result<Option<Cow<'_, [u8]>>>;
     /// Returns the rows from the key `from` on and before `to`, which is greater. Reads lazily.
     fn range(&self, from: &[u8], to: &[u8]) -> io::Result<RowIter<'_>> {
         self.rows(from, to, false)
@@ -33,8 +34,8 @@ pub trait RowTableMut: RowTable {
 pub type MemoryTable = BTreeMap<Bytes, Bytes>;
 
 impl RowTable for MemoryTable {
-    fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>> {
-        Ok(Self::get(self, key).cloned())
+    fn get(&self, key: &[u8]) -> io::Result<Option<Cow<'_, [u8]>>> {
+        Ok(Self::get(self, key).map(|it| it[..].into()))
     }
 
     fn rows(&self, from: &[u8], to: &[u8], is_reversed: bool) -> io::Result<RowIter<'_>> {

@@ -101,8 +101,8 @@ impl ShardHolder {
     /// this record or a later one (K9).
     pub fn save(&mut self, now: Time, ticket: RecordTicket, key: &str, record: Option<Record>) {
         let size = |record: Option<&Record>| record.map_or(0, Record::size);
-        let known = self.keys.get(key).and_then(|it| it.record.as_ref());
-        if self.is_full() && size(record.as_ref()) > size(known) {
+        let known = || self.keys.get(key).and_then(|it| it.record.as_ref());
+        if self.is_full() && size(record.as_ref()) > size(known()) {
             self.complete(ticket, Err(RecordFailure::Full));
             return self.compare_soon(now);
         }
@@ -280,7 +280,7 @@ impl ShardHolder {
         let mut late = Vec::new();
         for round in self.rounds.values() {
             if let RoundPurpose::Load(key) | RoundPurpose::Save(key) = &round.purpose
-                && let Some(entry) = self.keys.get_mut(key)
+                && let Some(entry) = self.keys.get_mut(&**key)
             {
                 late.extend(entry.waiters.extract_if(.., |it| it.deadline <= now));
             }
@@ -292,7 +292,7 @@ impl ShardHolder {
 
     fn begin_load(&mut self, now: Time, key: &str) {
         let op = self.read_op(ShardRead::Load(key.to_owned()));
-        let round = self.begin_round(now, RoundPurpose::Load(key.to_owned()), op);
+        let round = self.begin_round(now, RoundPurpose::Load(key.into()), op);
         self.entry(key).stage = KeyStage::Loading(round);
     }
 
@@ -308,7 +308,7 @@ impl ShardHolder {
             version,
             record: record.clone(),
         });
-        let round = self.begin_round(now, RoundPurpose::Save(key.to_owned()), op);
+        let round = self.begin_round(now, RoundPurpose::Save(key.into()), op);
         let has_room = self.has_room();
         let entry = self.entry(key);
         entry.record = record;

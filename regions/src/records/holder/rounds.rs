@@ -45,8 +45,8 @@ pub(super) struct Round {
 /// The work that a round serves.
 #[derive(Debug, Clone)]
 pub(super) enum RoundPurpose {
-    Load(String),
-    Save(String),
+    Load(Arc<str>),
+    Save(Arc<str>),
     List(RecordTicket),
     /// The first step of a comparison.
     Open,

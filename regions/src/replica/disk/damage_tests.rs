@@ -200,7 +200,7 @@ async fn contents(dir: &DataDir) -> io::Result<(LogContents, RowContents)> {
     let checkpoint = dir.stored.snapshot.clone().unwrap();
     let view = RowView::new(checkpoint.rows.clone());
     let values = (0..KEYS)
-        .map(|it| view.get(&key(it)))
+        .map(|it| Ok(view.get(&key(it))?.map(|it| Bytes::copy_from_slice(&it))))
         .collect::<io::Result<_>>()?;
     let rows = checkpoint.rows.unwrap().page(None, usize::MAX)?;
     Ok((

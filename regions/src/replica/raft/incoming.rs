@@ -113,7 +113,7 @@ impl IncomingSnapshot {
         }
         partial.acceptor.extend_from_slice(&chunk.bytes);
         if !rows.is_empty() {
-            let file = self.write(partial.file, rows);
+            let file = self.write(partial.file, &rows);
             partial.file = Some(file.map_err(|error| self.report(&error))?);
             partial.rows = rows_after;
         }
@@ -141,7 +141,7 @@ impl IncomingSnapshot {
         self.partial.take_if(|it| it.of.0 < *vote)?.file
     }
 
-    fn write(&self, file: Option<NewRecordsFile>, rows: Vec<Row>) -> io::Result<NewRecordsFile> {
+    fn write(&self, file: Option<NewRecordsFile>, rows: &[Row]) -> io::Result<NewRecordsFile> {
         let mut file = file.map_or_else(|| self.records.create(), Ok)?;
         self.records.receive(&mut file, rows)?;
         Ok(file)

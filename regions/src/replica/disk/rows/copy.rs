@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use super::file::{Checkpoint, FileState, NewRecordsFile, ROWS, RecordsFile, RowDatabase};
 use super::stored::StoredRows;
-use super::view::{ChangedRow, RowView};
+use super::view::RowView;
 use crate::replica::disk::closed;
 
 /// The bytes of one step. A checkpoint may wait for that many.
@@ -29,9 +29,8 @@ pub(super) struct RowCopy {
 impl RowCopy {
     /// Adds the changes of a checkpoint, except those that a later page will bring.
     pub(super) fn follow(mut self, rows: &RowView) -> io::Result<Self> {
-        let is_copied = |(key, _): &ChangedRow| self.is_complete || Some(key) <= self.last.as_ref();
-        let changes = rows.changes();
-        let changes = changes.take_while(|it| it.as_ref().map_or(true, is_copied));
+        let is_copied = |key| self.is_complete || Some(key) <= self.last.as_deref();
+        let changes = rows.changes().take_while(|(key, _)| is_copied(*key));
         self.file.add(changes)?;
         Ok(self)
     }
@@ -75,8 +74,7 @@ impl RecordsFile {
         let page = rows.page(copy.last.as_deref(), PAGE_BYTES)?;
         copy.is_complete = page.is_empty();
         copy.last = page.last().map(|(key, _)| key.clone()).or(copy.last);
-        let page = page.into_iter().map(|(key, it)| Ok((key, Some(it))));
-        copy.file.add(page)?;
+        copy.file.add_rows(&page)?;
         Ok(place.insert(Box::new(copy)).is_complete)
     }
 

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use super::copy::RowCopy;
 use super::room::DiskRoom;
 use super::stored::{Row, StoredRows, with_checksum};
-use super::view::{ChangedRow, RowView};
+use super::view::{BorrowedChange, RowView};
 use crate::format;
 use crate::format::{DecodeError, FormatVersion};
 use crate::formation::DiskId;
@@ -226,12 +226,12 @@ impl RecordsFile {
     pub(in crate::replica) fn receive(
         &self,
         new: &mut NewRecordsFile,
-        rows: Vec<Row>,
+        rows: &[Row],
     ) -> io::Result<()> {
         if self.room().is_exhausted() {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        new.add(rows.into_iter().map(|(key, it)| Ok((key, Some(it)))))
+        new.add_rows(rows)
     }
 
     /// Completes `new`, and puts it in the place of this file. Reads of the old file then fail.
@@ -277,8 +277,7 @@ impl RecordsFile {
         meta: &SnapshotMeta,
         acceptor: &[u8],
     ) -> io::Result<StoredRows> {
-        let acceptor = (ACCEPTOR.into(), Some(Bytes::copy_from_slice(acceptor)));
-        database.change(&transaction, VALUES, [Ok(acceptor)])?;
+        database.change(&transaction, VALUES, [(ACCEPTOR, Some(acceptor))])?;
         let header = CheckpointHeader {
             disk: self.disk,
             meta: meta.into(),
@@ -307,9 +306,13 @@ impl NewRecordsFile {
         self.database.sizes.bytes
     }
 
-    pub(super) fn add(
+    pub(super) fn add_rows(&mut self, rows: &[Row]) -> io::Result<()> {
+        self.add(rows.iter().map(|(key, it)| (&key[..], Some(&it[..]))))
+    }
+
+    pub(super) fn add<'a>(
         &mut self,
-        rows: impl Iterator<Item = io::Result<ChangedRow>>,
+        rows: impl Iterator<Item = BorrowedChange<'a>>,
     ) -> io::Result<()> {
         let transaction = self.database.database.begin_write().map_err(io_error)?;
         self.database.change(&transaction, ROWS, rows)?;
@@ -353,7 +356,7 @@ impl RowDatabase {
         let (_, CheckpointHeader { disk, meta, sizes }) = header;
         let checkpoint = Checkpoint {
             meta: meta.into(),
-            acceptor: value(ACCEPTOR)?,
+            acceptor: value(ACCEPTOR)?.into(),
             rows: Some(database.read(ROWS)?),
         };
         database.sizes = sizes;
@@ -374,22 +377,21 @@ impl RowDatabase {
         Ok(transaction)
     }
 
-    fn change(
+    fn change<'a>(
         &mut self,
         transaction: &WriteTransaction,
         table: BytesTable,
-        changes: impl IntoIterator<Item = io::Result<ChangedRow>>,
+        changes: impl IntoIterator<Item = BorrowedChange<'a>>,
     ) -> io::Result<()> {
         let mut table = transaction.open_table(table).map_err(io_error)?;
-        for (count, change) in (1..).zip(changes) {
-            let (key, value) = change?;
+        for (count, (key, value)) in (1..).zip(changes) {
             let size = |value: &[u8]| (key.len() + value.len()) as u64;
-            let old = match value.map(|value| with_checksum(&key, &value)) {
+            let old = match value.map(|value| with_checksum(key, value)) {
                 Some(value) => {
                     self.sizes.bytes += size(&value);
-                    table.insert(&key[..], &value[..])
+                    table.insert(key, &value[..])
                 }
-                None => table.remove(&key[..]),
+                None => table.remove(key),
             };
             let old = old.map_err(io_error)?.map_or(0, |old| size(old.value()));
             self.sizes.bytes = self.sizes.bytes.saturating_sub(old);

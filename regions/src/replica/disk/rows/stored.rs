@@ -27,7 +27,7 @@ pub(in crate::replica) struct StoredRows {
 }
 
 impl StoredRows {
-    pub(super) fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>> {
+    pub(super) fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
         let found = ReadableTable::get(&*self.table, key).map_err(io_error)?;
         found.map(|it| verified(key, it.value())).transpose()
     }
@@ -41,7 +41,7 @@ impl StoredRows {
         Ok(Box::new(directed(rows, is_reversed).map(|row| {
             let (key, value) = row.map_err(io_error)?;
             let value = verified(key.value(), value.value())?;
-            Ok((Bytes::copy_from_slice(key.value()), value))
+            Ok((Bytes::copy_from_slice(key.value()), value.into()))
         })))
     }
 
@@ -70,9 +70,9 @@ pub(super) fn with_checksum(key: &[u8], value: &[u8]) -> Vec<u8> {
 }
 
 /// Returns a stored value without its checksum.
-fn verified(key: &[u8], stored: &[u8]) -> io::Result<Bytes> {
+fn verified(key: &[u8], stored: &[u8]) -> io::Result<Vec<u8>> {
     match stored.split_last_chunk() {
-        Some((value, sum)) if *sum == checksum(key, value) => Ok(Bytes::copy_from_slice(value)),
+        Some((value, sum)) if *sum == checksum(key, value) => Ok(value.to_vec()),
         _ => Err(io::Error::new(
             io::ErrorKind::InvalidData,
             "a value has a wrong checksum",

@@ -3,6 +3,7 @@
 //! A clone is cheap and never changes. So reads and checkpoints hold no lock while they wait for
 //! the disk, and cannot delay the entries that renew leases.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io;
@@ -20,7 +21,8 @@ use super::stored::StoredRows;
 const CHANGE_WEIGHT: usize = 512;
 
 /// A key with its new value; `None` removes the row.
-pub(super) type ChangedRow = (Bytes, Option<Bytes>);
+type ChangedRow = (Bytes, Option<Bytes>);
+pub(super) type BorrowedChange<'a> = (&'a [u8], Option<&'a [u8]>);
 type ChangeIter<'a> = Box<dyn Iterator<Item = io::Result<ChangedRow>> + 'a>;
 type Keys<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
@@ -97,16 +99,13 @@ impl RowView {
     }
 
     /// Returns the changes since the last checkpoint, in the order of their keys.
-    pub(super) fn changes(&self) -> impl Iterator<Item = io::Result<ChangedRow>> {
-        let all = (Bound::Unbounded, Bound::Unbounded);
-        merge(
-            self.layers
-                .iter()
-                .rev()
-                .map(|it| it.range(all, false))
-                .collect(),
-            false,
-        )
+    pub(super) fn changes(&self) -> impl Iterator<Item = BorrowedChange<'_>> {
+        let rows = self.layers.iter().rev().flat_map(|it| &it.rows);
+        let mut changes: Vec<_> = rows.map(|(key, it)| (&key[..], it.as_deref())).collect();
+        // The sort is stable, so the newest change of each key comes first, and stays.
+        changes.sort_by_key(|(key, _)| *key);
+        changes.dedup_by_key(|(key, _)| *key);
+        changes.into_iter()
     }
 
     fn range_below<'a>(
@@ -133,10 +132,13 @@ impl RowView {
 }
 
 impl RowTable for RowView {
-    fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>> {
+    fn get(&self, key: &[u8]) -> io::Result<Option<Cow<'_, [u8]>>> {
         match self.layers.iter().rev().find_map(|it| it.rows.get(key)) {
-            Some(changed) => Ok(changed.clone()),
-            None => self.stored.as_ref().map_or(Ok(None), |it| it.get(key)),
+            Some(changed) => Ok(changed.as_deref().map(Cow::from)),
+            None => self
+                .stored
+                .as_ref()
+                .map_or(Ok(None), |it| Ok(it.get(key)?.map(Cow::from))),
         }
     }
 
@@ -175,9 +177,11 @@ struct EditedRows {
 }
 
 impl RowTable for EditedRows {
-    fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>> {
-        let changed = self.changes.rows.get(key).cloned();
-        changed.map_or_else(|| self.below.get(key), Ok)
+    fn get(&self, key: &[u8]) -> io::Result<Option<Cow<'_, [u8]>>> {
+        match self.changes.rows.get(key) {
+            Some(changed) => Ok(changed.as_deref().map(Cow::from)),
+            None => self.below.get(key),
+        }
     }
 
     fn rows(&self, from: &[u8], to: &[u8], is_reversed: bool) -> io::Result<RowIter<'_>> {
