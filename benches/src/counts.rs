@@ -28,10 +28,10 @@ pub fn main(name: &str, count: fn() -> Counts) -> ExitCode {
         return ExitCode::from(DID_NOT_RUN);
     }
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("{name}.txt"));
-    let outcome = match env::args().nth(1).as_deref() {
-        None => compare(&file, count),
-        Some("--write") => write(&file, name, count),
-        Some(_) => Err("the only argument is --write".into()),
+    let outcome = match &env::args().skip(1).collect::<Vec<_>>()[..] {
+        [] => compare(&file, count),
+        [only] if only == "--write" => write(&file, name, count),
+        _ => Err("the only argument is --write".into()),
     };
     outcome.unwrap_or_else(|error| {
         eprintln!("{name}: {error}");
@@ -78,6 +78,7 @@ fn compare(file: &Path, count: fn() -> Counts) -> Result<ExitCode, Box<dyn Error
         let before: f64 = line.ok_or(format!("its file lacks {name}"))?.1.parse()?;
         let growth = (now / before - 1.0) * 100.0;
         let verdict = match growth {
+            _ if now <= 0.0 => return Err(format!("nothing was counted for {name}").into()),
             growth if growth > GROWTH_MAX => "too much",
             growth if growth < -GROWTH_MAX => {
                 "better: renew the file with --write, so that it stays so"

@@ -24,7 +24,8 @@ static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 static CARTS: Name<Cart> = Name::new("carts");
 
-/// The load of `benches/measure saves`. Each round through the keys causes a checkpoint.
+/// The load of `benches/measure saves`. A round through the keys changes a little more than the
+/// replica's `CHECKPOINT_WEIGHT`, and so has one checkpoint. If that bound rises, add keys.
 const KEYS: usize = 20_000;
 const VALUE_BYTES: usize = 500;
 const CALLERS: usize = 64;
@@ -68,9 +69,10 @@ fn count() -> Counts {
 
 fn totals(rounds: &str) -> Result<[f64; 3], Box<dyn Error>> {
     let (instructions, output) = instructions_of(|it| {
+        let others = env::vars().filter(|(name, _)| !name.starts_with("QUORATE_"));
+        let command = it.env_clear().envs(others);
         // With a chosen seed, the simulation passes the output of its process on.
-        let command = it.env("QUORATE_SEED", "0").env_remove("QUORATE_SEEDS");
-        command.env("QUORATE_REPLAYS", "0").args([WATCHED, rounds])
+        command.env("QUORATE_SEED", "0").args([WATCHED, rounds])
     })?;
     let number = |label| {
         let mut numbers = output.lines().filter_map(|it| it.strip_prefix(label));
