@@ -8,8 +8,8 @@
 //! instructions for each, would vary by a tenth with the speed of the machine.
 //!
 //! `cargo run --release -p benches --bin instructions` compares with `benches/instructions.txt`,
-//! as [`counts`] describes. With `--workspace`, tokio is built for tests, and a call takes 13 % more
-//! instructions.
+//! as [`counts`] describes. With `--workspace`, tokio is built for tests, and a call takes 13 %
+//! more instructions.
 
 use std::env;
 use std::process::ExitCode;

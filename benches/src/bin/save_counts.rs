@@ -3,7 +3,8 @@
 //!
 //! The nodes run in the simulated world with a fixed seed, so their batches do not depend on the
 //! speed of the machine. The counts include the callers and the world's own work, but no work of
-//! the kernel. The program runs twice, with and without the counted saves, and takes the difference.
+//! the kernel. The program runs twice, with and without the counted saves, and takes the
+//! difference.
 
 use std::alloc::System;
 use std::error::Error;
