@@ -375,7 +375,7 @@ impl ProblemKind {
             | Self::Empty { example } => f.write_str(example),
             Self::BadName { rule, .. } => f.write_str(rule),
             Self::BadDuration { example, .. } => {
-                write!(f, "a number and ms, s, m or h, such as {example}")
+                write!(f, "a number and ms, s, m, h or d, such as {example}")
             }
             Self::OutOfRange { min, max, .. } => write!(f, "a number from {min} to {max}"),
             Self::DurationOutOfRange { found, min, max } => {

@@ -214,18 +214,9 @@ keys! {
     TlsKeys in "[tls]" {
         secret_file: PathBuf = { path, required, example "/etc/shop/secret" },
         credential_file: Option<PathBuf> = { path, optional, example "/etc/shop/web.pem" },
-        ca: PathBuf = {
-            path, required, example "/etc/shop/secret",
-            missing r#"ca = "/etc/shop/ca.pem" in [tls]"#
-        },
-        cert: PathBuf = {
-            path, required, example "/etc/shop/secret",
-            missing r#"cert = "/etc/shop/node.pem" in [tls]"#
-        },
-        key: PathBuf = {
-            path, required, example "/etc/shop/secret",
-            missing r#"key = "/etc/shop/node.key" in [tls]"#
-        },
+        ca: PathBuf = { path, required, example "/etc/shop/ca.pem" },
+        cert: PathBuf = { path, required, example "/etc/shop/node.pem" },
+        key: PathBuf = { path, required, example "/etc/shop/node.key" },
     }
 }
 

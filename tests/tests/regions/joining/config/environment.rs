@@ -85,7 +85,7 @@ fn a_problem_in_a_variable_names_the_variable() {
          QUORATE_REGIONS_MARS_VOTERS: no such variable; names that begin with QUORATE_ override keys of the file; \
          write instead: QUORATE_<SECTION>_<KEY>, for a section and a key that exist, or nothing\n\
          QUORATE_TIMINGS_LEASE: timings.lease: \"soon\" is not a duration; \
-         write instead: a number and ms, s, m or h, such as \"4s\"\n\
+         write instead: a number and ms, s, m, h or d, such as \"4s\"\n\
          QUORATE_TLS_CA: tls.cert: missing; write instead: cert = \"/etc/shop/node.pem\" in [tls]\n\
          QUORATE_TLS_CA: tls.key: missing; write instead: key = \"/etc/shop/node.key\" in [tls]"
     );

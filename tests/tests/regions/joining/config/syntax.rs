@@ -105,7 +105,7 @@ fn a_duration_has_a_number_and_a_unit() {
     assert_eq!(
         problems_with("lock_delay = \"10s\"", "lock_delay = \"10\""),
         "regions.toml:28:14: singletons.billing.lock_delay: \"10\" is not a duration; \
-         write instead: a number and ms, s, m or h, such as \"10s\""
+         write instead: a number and ms, s, m, h or d, such as \"10s\""
     );
     assert_eq!(
         problems_with("lock_delay = \"10s\"", "lock_delay = \"2m\""),
