@@ -85,7 +85,7 @@ impl AnyContext<'_> {
             }
             TurnWarning::OpenWork => {
                 "a message counts as handled, although its method has saved nothing and has left a \
-                 port or a pipe open, whose work may be lost; save a reminder for that work first"
+                 port or a pipe open, whose work may be lost; use an effect or a reminder for it"
             }
         };
         if self.is_first_warning(text, method) {
