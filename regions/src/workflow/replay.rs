@@ -122,7 +122,7 @@ impl Replay {
     }
 
     /// Returns whether a step must not begin, because a cancellation is about to drop the function.
-    pub(super) fn holds_back(&self, name: &str) -> bool {
+    pub(super) fn defers(&self, name: &str) -> bool {
         self.cancel.is_some() && !self.is_compensating && !self.is_saved(name)
     }
 

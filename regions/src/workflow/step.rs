@@ -229,7 +229,7 @@ impl StepProgress {
             return Poll::Pending;
         }
         let mut replay = self.run.replay.borrow_mut();
-        if self.start.is_some() && replay.holds_back(&self.name) {
+        if self.start.is_some() && replay.defers(&self.name) {
             return Poll::Pending;
         }
         if let Some(start) = self.start.take() {

@@ -141,7 +141,7 @@ impl Steps {
         // of a `select!`, another branch could finish first, and change a result that the history
         // has already decided.
         let mut replay = self.0.replay.borrow_mut();
-        if replay.holds_back(name) {
+        if replay.defers(name) {
             return false;
         }
         let is_new = replay.unreached().is_none() || Mutation::TakesEachChange.is_planted();

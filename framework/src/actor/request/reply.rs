@@ -264,7 +264,7 @@ impl<T> PortExt<T> {
             } else {
                 HeldKind::Outcome
             };
-            return gate.pipeline.hold((gate.output)(self, reply), kind);
+            return gate.pipeline.withhold((gate.output)(self, reply), kind);
         }
         let Self {
             caller, answerer, ..

@@ -117,7 +117,7 @@ impl<T: Send + 'static> StreamSender<T> {
             Ok(()) => channel.change(|queue| queue.release(place)),
             Err(error) => drop(channel.change(|queue| queue.cut(place, error))),
         };
-        gate.hold(GatedOutput::Answer(Box::new(release)), HeldKind::Message);
+        gate.withhold(GatedOutput::Answer(Box::new(release)), HeldKind::Message);
     }
 }
 

@@ -198,7 +198,7 @@ impl ShardHolder {
             self.regions[region].lost_sweep.take_if(|at| *at < round);
         }
         if has_new_source {
-            self.hold_floors();
+            self.pin_floors();
         }
         self.restart_near_loads(now);
         self.ask(round, false);
@@ -279,7 +279,7 @@ impl ShardHolder {
     pub(super) fn finish_buckets(&mut self, buckets: BucketSet) {
         for index in 0..self.regions.len() {
             if self.comparison.scans(index) && self.regions[index].add_sources(buckets) {
-                self.hold_floors();
+                self.pin_floors();
             }
         }
     }

@@ -84,7 +84,7 @@ impl ShardHolder {
     /// Loads a record that cannot be lost any more. After a success, call [`unpin`](Self::unpin).
     pub fn load(&mut self, now: Time, ticket: RecordTicket, key: &str) {
         if !self.keys.contains_key(key) {
-            if !self.admit(ticket) {
+            if !self.check_room(ticket) {
                 return;
             }
             match self.saving_in_page(key) {
@@ -129,7 +129,7 @@ impl ShardHolder {
     ) {
         // A save that replaces another is exempt from the limit on rounds. So a key whose save is
         // stuck can still be deleted.
-        if self.keys.get(key).is_some_and(|it| it.is_written()) || self.admit(ticket) {
+        if self.keys.get(key).is_some_and(|it| it.is_written()) || self.check_room(ticket) {
             self.begin_save(now, key, record);
             self.add_waiter(now, ticket, key, Some(self.last_round));
         }

@@ -38,7 +38,7 @@ impl ShardHolder {
     }
 
     fn begin_list(&mut self, now: Time, ticket: RecordTicket, question: ShardRead) {
-        if self.admit(ticket) {
+        if self.check_room(ticket) {
             self.begin_round(now, RoundPurpose::List(ticket), self.read_op(question));
         }
     }

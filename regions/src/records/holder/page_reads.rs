@@ -36,14 +36,14 @@ pub(super) struct PageRead {
 impl ShardHolder {
     /// Reads the records of one page of keys. The result may cover only the first keys.
     pub fn load_many(&mut self, now: Time, ticket: RecordTicket, keys: Vec<String>) {
-        if self.admit(ticket) {
+        if self.check_room(ticket) {
             self.begin_read(now, ticket, self.read_op(ShardRead::LoadMany(keys)));
         }
     }
 
     /// Reads the first records of a range.
     pub fn range(&mut self, now: Time, ticket: RecordTicket, range: KeyRange) {
-        if self.admit(ticket) {
+        if self.check_room(ticket) {
             self.begin_read(now, ticket, self.read_op(ShardRead::Range(range)));
         }
     }

@@ -65,7 +65,7 @@ impl ShardHolder {
         if self.pages.bytes >= SAVING_BYTES_MAX {
             return self.complete(ticket, Err(RecordFailure::Overloaded));
         }
-        if self.admit(ticket) {
+        if self.check_room(ticket) {
             let in_use = records.iter().filter(|it| self.keys.contains_key(&*it.0));
             let in_use: Vec<_> = in_use.cloned().collect();
             self.begin_page(now, Some(ticket), records);
@@ -150,7 +150,7 @@ impl ShardHolder {
         if self.rounds[&round].replies().count() >= self.quorum() {
             return self.end_page(now, round, page);
         }
-        self.hold_floors();
+        self.pin_floors();
         if let Some(RecordOp::Write(_, _, ShardOp::SaveMany(saves))) =
             self.rounds.get_mut(&round).map(|it| &mut it.op)
         {

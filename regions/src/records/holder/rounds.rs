@@ -160,7 +160,7 @@ impl ShardHolder {
     }
 
     /// Refuses a request if the shard has too many. Returns whether the request may go on.
-    pub(super) fn admit(&mut self, ticket: RecordTicket) -> bool {
+    pub(super) fn check_room(&mut self, ticket: RecordTicket) -> bool {
         let has_room = self.has_room();
         if !has_room {
             self.complete(ticket, Err(RecordFailure::Overloaded));

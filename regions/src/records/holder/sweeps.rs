@@ -36,7 +36,7 @@ pub(super) struct Sweeps {
     /// page that is being saved.
     pub(super) tombstones: TombstoneCounts,
     /// No floor rises until the pages up to this version have ended.
-    held_until: u64,
+    pinned_until: u64,
     /// The time at which the holder stops waiting for the answers to its last sweeps.
     deadline: Time,
     /// Lets the next sweeps follow as soon as the last ones are answered.
@@ -57,9 +57,9 @@ impl ShardHolder {
 
     /// Keeps all floors from rising until the pages that are now under way have ended. A source may
     /// lack even the earlier records of their keys, which a floor would then delete.
-    pub(super) fn hold_floors(&mut self) {
+    pub(super) fn pin_floors(&mut self) {
         if !Mutation::SweepsNewSources.is_planted() {
-            self.sweeps.held_until = self.last_version;
+            self.sweeps.pinned_until = self.last_version;
         }
     }
 
@@ -84,7 +84,7 @@ impl ShardHolder {
         self.tick_soon(now);
         let passes_pages = Mutation::SweepsPastPages.is_planted();
         let version = match self.pages.oldest().filter(|_| !passes_pages) {
-            Some(oldest) if oldest <= self.sweeps.held_until => return,
+            Some(oldest) if oldest <= self.sweeps.pinned_until => return,
             Some(oldest) => oldest,
             None => self.next_version(),
         };

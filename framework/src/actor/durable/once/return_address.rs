@@ -38,7 +38,7 @@ impl ReturnAddress {
     }
 
     /// Refuses the call unless this actor can save the reply with its turn (D12).
-    pub(super) async fn admit(&self, cx: &mut AnyContext<'_>) -> Result<(), SaveError> {
+    pub(super) async fn check_receiver(&self, cx: &mut AnyContext<'_>) -> Result<(), SaveError> {
         let Some(durable) = cx.durable().filter(|it| it.staged().is_some()) else {
             let why = "it is a durable call, and its receiver has no `#[autosaved]` field";
             return Err(SaveError::Failed(why.to_owned()));

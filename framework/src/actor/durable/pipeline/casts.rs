@@ -38,7 +38,7 @@ const BEYOND_MAX: usize = 2 * HELD_MAX;
 /// Holds a cast of the pipelined method that runs.
 #[cold]
 pub(crate) fn hold_cast<M: Method>(to: &RawRef<M::Actor>, method: M) -> CastResult<M::Actor> {
-    hold(to, message_of(method), cast_now::<M>)
+    withhold(to, message_of(method), cast_now::<M>)
 }
 
 /// As [`hold_cast`], for a message of the public enum, which stays in this process.
@@ -47,10 +47,10 @@ pub(crate) fn hold_message<A: Actor>(to: &RawRef<A>, message: A::Message) -> Cas
     if matches!(to.located().to, To::Remote(_)) {
         return Err(CastError::Unencodable(message));
     }
-    hold(to, message, RawRef::send_message)
+    withhold(to, message, RawRef::send_message)
 }
 
-fn hold<A: Actor>(to: &RawRef<A>, message: A::Message, cast: CastNow<A>) -> CastResult<A> {
+fn withhold<A: Actor>(to: &RawRef<A>, message: A::Message, cast: CastNow<A>) -> CastResult<A> {
     let Some(pipeline) = running().filter(|it| it.gate.lock().has_room()) else {
         return Err(CastError::Overloaded(message));
     };
@@ -78,7 +78,7 @@ fn hold_sending(
 ) {
     let unsent = UnsentCast(actor, None);
     let sending = async move { unsent.end(sending.await) }.instrument(Span::current());
-    pipeline.hold(
+    pipeline.withhold(
         GatedOutput::Cast(target, Box::pin(sending)),
         HeldKind::Message,
     );

@@ -167,7 +167,7 @@ impl<S, E> Gate<S, E> {
     /// returns is accepted, because any other reply may depend on a save that was dropped (G8).
     /// `is_own` is false if the output comes from code other than the running method, such as a
     /// task.
-    pub(super) fn hold(
+    pub(super) fn withhold(
         &mut self,
         output: E,
         kind: HeldKind,

@@ -101,9 +101,12 @@ impl Pipeline {
         self.until(Gate::is_empty).await;
     }
 
-    /// See [`Gate::hold`].
-    pub(crate) fn hold(&self, output: GatedOutput, kind: HeldKind) {
-        let held = self.gate.lock().hold(output, kind, method::runs_in(self));
+    /// See [`Gate::withhold`].
+    pub(crate) fn withhold(&self, output: GatedOutput, kind: HeldKind) {
+        let held = self
+            .gate
+            .lock()
+            .withhold(output, kind, method::runs_in(self));
         match held {
             Ok(()) => self.wake_writer(),
             Err(dropped) => outputs::fail(dropped),

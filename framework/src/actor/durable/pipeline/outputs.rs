@@ -90,7 +90,7 @@ pub(crate) fn permission_for_message()
 fn permission_as(kind: HeldKind) -> impl Future<Output = Result<(), CallError>> + Send + 'static {
     let held = running().map(|pipeline| {
         let (grant, granted) = oneshot::channel();
-        pipeline.hold(
+        pipeline.withhold(
             GatedOutput::Answer(Box::new(|result| drop(grant.send(result)))),
             kind,
         );
@@ -107,7 +107,7 @@ fn permission_as(kind: HeldKind) -> impl Future<Output = Result<(), CallError>> 
 /// Holds `sending` behind the earlier casts to `to`, if the caller is a pipelined method.
 pub(crate) fn hold_as_cast<A: Actor>(to: &RawRef<A>, sending: Sending) {
     if let Some(pipeline) = running() {
-        pipeline.hold(
+        pipeline.withhold(
             GatedOutput::Cast(CastTarget::of(to), sending),
             HeldKind::Message,
         );

@@ -202,8 +202,8 @@ impl Walk {
         self.memory.changes.push(request);
         self.method = Some(Step::Save(request));
         match self.below(1_000) {
-            0 => (0..HELD_MAX).for_each(|_| self.hold(Vec::new(), false)),
-            1..300 => self.hold(self.memory.changes.clone(), false),
+            0 => (0..HELD_MAX).for_each(|_| self.withhold(Vec::new(), false)),
+            1..300 => self.withhold(self.memory.changes.clone(), false),
             300..600 => self.port = Some(self.memory.changes.clone()),
             _ => {}
         }
@@ -237,7 +237,7 @@ impl Walk {
                 Some(Step::Return)
             }
             Step::Return => {
-                self.hold(self.memory.changes.clone(), false);
+                self.withhold(self.memory.changes.clone(), false);
                 self.gate.end_method();
                 None
             }
@@ -270,7 +270,7 @@ impl Walk {
         if self.gate.is_open() || is_hasty {
             return self.show_now(seen);
         }
-        self.hold(seen, self.has(Fault::PortPassesAfterFailure));
+        self.withhold(seen, self.has(Fault::PortPassesAfterFailure));
         Ok(())
     }
 
@@ -347,14 +347,14 @@ impl Walk {
         ensure(self.open == 0, "a caller has got no answer")
     }
 
-    fn hold(&mut self, changes: Vec<u64>, is_returned_error: bool) {
+    fn withhold(&mut self, changes: Vec<u64>, is_returned_error: bool) {
         let output = (self.next_number(), changes);
         let kind = if is_returned_error {
             HeldKind::ReturnedError
         } else {
             HeldKind::Outcome
         };
-        self.open += usize::from(self.gate.hold(output, kind, true).is_ok());
+        self.open += usize::from(self.gate.withhold(output, kind, true).is_ok());
     }
 
     fn note_dropped(&mut self, (outputs, _): &Dropped<Shown>) {

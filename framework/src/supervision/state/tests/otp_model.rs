@@ -40,7 +40,7 @@ impl Script {
 
 /// An action of the supervisor on one of its children.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Effect {
+enum Action {
     Start(Key),
     Stop(Key),
 }
@@ -71,7 +71,7 @@ struct Otp {
     next: u64,
     now: Instant,
     script: Script,
-    effects: Vec<Effect>,
+    actions: Vec<Action>,
     ended: Option<EndCause>,
 }
 
@@ -98,7 +98,7 @@ impl Otp {
 
     fn do_start(&mut self, key: Key) -> Answer {
         assert_ne!(self.pid(key), Some(Pid::Live));
-        self.effects.push(Effect::Start(key));
+        self.actions.push(Action::Start(key));
         self.script.next()
     }
 
@@ -197,7 +197,7 @@ impl Otp {
                 continue;
             }
             if pid == Pid::Live {
-                self.effects.push(Effect::Stop(key));
+                self.actions.push(Action::Stop(key));
             }
             self.set(key, Pid::Undefined);
             if policy.restart == Restart::Temporary {
@@ -223,7 +223,7 @@ impl Otp {
 
     fn terminate_child(&mut self, key: Key) {
         if self.pid(key) == Some(Pid::Live) {
-            self.effects.push(Effect::Stop(key));
+            self.actions.push(Action::Stop(key));
         }
         self.del_child(key);
     }
@@ -260,7 +260,7 @@ impl Otp {
 struct Driven {
     state: StateMachine,
     script: Script,
-    effects: Vec<Effect>,
+    actions: Vec<Action>,
     ended: Option<EndCause>,
 }
 
@@ -279,7 +279,7 @@ impl Driven {
             assert_eq!(self.ended, None, "{command:?} after the end");
             match command {
                 Command::Start(key) => {
-                    self.effects.push(Effect::Start(key));
+                    self.actions.push(Action::Start(key));
                     match self.script.next() {
                         Answer::Ok => self.state.handle_started(now, key),
                         Answer::Ignore => self.state.handle_ignored(now, key),
@@ -290,7 +290,7 @@ impl Driven {
                     }
                 }
                 Command::Stop(key) => {
-                    self.effects.push(Effect::Stop(key));
+                    self.actions.push(Action::Stop(key));
                     self.state.handle_exited(now, key, &ExitReason::Shutdown);
                 }
                 Command::Retry(key) => retries.push(key),
@@ -406,14 +406,14 @@ fn compare(case: &Case) {
         restarts: BTreeMap::new(),
         now: Instant::now(),
         script: script.clone(),
-        effects: Vec::new(),
+        actions: Vec::new(),
         ended: None,
     };
-    let (effects, ended) = (Vec::new(), None);
+    let (actions, ended) = (Vec::new(), None);
     let mut core = Driven {
         state,
         script,
-        effects,
+        actions,
         ended,
     };
     otp.init();
@@ -425,7 +425,7 @@ fn compare(case: &Case) {
         }
         apply(step, &mut otp, &mut core);
         core.run_until_idle(otp.now);
-        assert_eq!(core.effects, otp.effects, "after {step:?}");
+        assert_eq!(core.actions, otp.actions, "after {step:?}");
         assert_eq!(core.ended, otp.ended, "after {step:?}");
         if otp.ended.is_none() {
             let model: Vec<_> = otp
@@ -437,7 +437,7 @@ fn compare(case: &Case) {
             assert!(!core.state.is_busy());
         }
     }
-    assert_eq!(core.effects, otp.effects);
+    assert_eq!(core.actions, otp.actions);
     assert_eq!(core.ended, otp.ended);
 }
 
