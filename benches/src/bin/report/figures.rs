@@ -12,9 +12,10 @@ pub(crate) struct Figures(BTreeMap<[String; 2], Vec<String>>);
 impl Figures {
     /// Adds each line of the form `| ROW | COLUMN | VALUE |`, and ignores all others.
     pub(crate) fn read(&mut self, output: &str) {
+        let mut above = "";
         for line in output.lines() {
-            if let [row, column, value] = cells(line)[..] {
-                self.add(row, column, value.to_owned());
+            if let [label, column, value] = cells(line)[..] {
+                self.add(&whole_label(label, &mut above), column, value.to_owned());
             }
         }
     }
@@ -63,6 +64,16 @@ pub(crate) fn cells(line: &str) -> Vec<&str> {
     inner.map_or(Vec::new(), |it| it.split('|').map(str::trim).collect())
 }
 
+/// Returns the label of a row in full. A label that begins with `…` continues the last one that did
+/// not, which this function keeps in `above`.
+pub(crate) fn whole_label<'a>(label: &'a str, above: &mut &'a str) -> String {
+    if label.starts_with('…') {
+        return format!("{above} {label}");
+    }
+    *above = label;
+    label.to_owned()
+}
+
 /// Returns the number with which a value begins, in nanoseconds if it is a time.
 pub(crate) fn magnitude(value: &str) -> f64 {
     let mut words = value.split(' ');
@@ -102,6 +113,13 @@ mod tests {
         assert_eq!(after("990 ms"), "990 ms");
         assert_eq!(after("80 ms"), "80 to 990 ms");
         assert_eq!(after("1.2 s"), "990 ms (80 ms to 1.2 s)");
+    }
+
+    #[test]
+    fn an_output_may_shorten_its_labels_as_a_page_does() {
+        let mut figures = Figures::default();
+        figures.read("| a | x | 1 |\n| … b | x | 2 |\n| … c | x | 3 |");
+        assert_eq!(figures.median("a … c", "x"), Some("3"));
     }
 
     #[test]

@@ -1,9 +1,9 @@
 //! Fills the measured tables of a page. Pure code.
 //!
 //! The page chooses the figures by the labels of its rows and columns, and all other cells are
-//! replaced. A row whose label begins with `…` continues the label of the last row that does not.
+//! replaced.
 
-use crate::figures::{Figures, cells};
+use crate::figures::{Figures, cells, whole_label};
 
 /// The line before a table whose cells have medians with their ranges.
 const WITH_RANGES: &str = "<!-- measured -->";
@@ -39,12 +39,7 @@ fn fill_table(
     let (mut filled, mut unused, mut above) = (format!("{head}\n{rule}\n"), columns.clone(), "");
     for line in rows {
         let label = *cells(line).first().ok_or(format!("{line:?} is no row"))?;
-        let row = if label.starts_with('…') {
-            format!("{above} {label}")
-        } else {
-            above = label;
-            label.to_owned()
-        };
+        let row = whole_label(label, &mut above);
         if columns.iter().all(|it| figure(&row, it).is_none()) {
             return Err(format!("no figure was measured for the row {row:?}"));
         }
