@@ -22,6 +22,9 @@ const CALLERS: u64 = 4;
 const CALLED_KEYS: u64 = 512;
 /// Calls with and without a backup take turns so often, because the speed of a machine changes.
 const ROUNDS: usize = 3;
+/// The shards of a new cluster make their last moves within this time, and a move would end an
+/// exact backup.
+const SETTLING: Duration = Duration::from_secs(75);
 const WITHOUT_BACKUP: Duration = Duration::from_secs(3);
 
 /// Measures one cluster after another, with these numbers of keys. Only the first one gets calls.
@@ -69,6 +72,7 @@ async fn fill(dir: &Path, testbed: &mut Testbed, quorate: &Quorate) -> Outcome {
 }
 
 async fn calls_beside_backups(testbed: &mut Testbed, quorate: &Quorate) -> Outcome {
+    testbed.pass(SETTLING).await?;
     let keys = testbed.keys;
     let mut calls = Calls {
         callers: CALLERS,
