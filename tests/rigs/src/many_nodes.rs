@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Instant;
 
+use quorate_regions::ClusterEvent;
 use quorate_regions::prelude::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -32,7 +33,6 @@ const MEASURED: Duration = Duration::from_secs(65);
 const ECHOED: Duration = Duration::from_secs(15);
 /// About the size of a renewal on the wire.
 const REQUEST_BYTES: usize = 256;
-const ASK_EVERY: Duration = Duration::from_millis(250);
 /// Far longer than a cluster needs to form.
 const PATIENCE: Duration = Duration::from_mins(5);
 const MEAN_SHARE: &str = "Mean share of a core";
@@ -51,9 +51,16 @@ pub async fn node(file: &Path, nodes: usize) -> Outcome {
     die_with_the_parent()?;
     let builder = Cluster::builder(Config::load(file)?).keyed(IDLERS, |_| Idler::spec());
     let cluster = builder.join().await?;
-    while cluster.members().await.len() < nodes {
-        tokio::time::sleep(ASK_EVERY).await;
+    // So many nodes that poll for their members would take all of a slow machine.
+    let (mut events, mut seen) = (cluster.events(), 0);
+    while seen < nodes {
+        match events.next().await.ok_or("the node has stopped")? {
+            ClusterEvent::NodeUp { .. } => seen += 1,
+            ClusterEvent::NodeDown { .. } => seen -= 1,
+            _ => {}
+        }
     }
+    drop(events);
     print!("{}", encode(&Output::<()>::Ready));
     Ok(cluster.run().await?)
 }
