@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use futures_util::future::join_all;
 use quorate::durable::{Effect, MemoryStore, Table};
 use quorate::host::Throttle;
 use quorate::prelude::*;
 use quorate::streams::{Events, Position};
 use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -76,6 +77,20 @@ async fn new_calls_are_not_sent_until_a_second_has_passed_without_a_refusal() {
     sleep(1_000 * MS).await;
     call_100_times(flooded.room.clone()).await;
     assert_eq!(flooded.take_sent(), 100);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_throttled_call_with_a_key_is_sent_after_a_pause_until_the_retries_are_spent() {
+    let flooded = Flooded::new().await;
+    let began = Instant::now();
+    let calls = (0..300).map(|key| {
+        let call = flooded.room.visit().timeout(900 * MS).once(key.to_string());
+        async move { (call.await, began.elapsed()) }
+    });
+    let ends = join_all(calls).await;
+    assert!(ends.iter().all(|it| it.0 == Err(CallError::Busy)));
+    assert_eq!(ends.iter().filter(|it| it.1 >= 500 * MS).count(), 100);
+    assert!(flooded.take_sent() >= 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -148,7 +148,7 @@ impl<M: Method> OnceCall<'_, M> {
             return Err(CallError::KeyTooLong);
         }
         let (to, method, timeout) = self.request.into_parts();
-        let passed = pass_throttle(to, timeout).await?;
+        let first = pass_throttle(to, timeout).await?;
         let attempt = {
             let archive = |form: Form| form.scope(|| archived(|buf| (wire.encode)(&method, buf)));
             let archive = |form| archive(form).map_err(|error| CallError::not_encoded(&error));
@@ -166,7 +166,7 @@ impl<M: Method> OnceCall<'_, M> {
             }
         };
         let (reply, system, sender) =
-            repeat((to, passed), M::NAME, attempt, timeout.min(LONGEST)).await?;
+            repeat(to, first, M::NAME, attempt, timeout.min(LONGEST)).await?;
         let _sender = UntrustedSender::enter(sender.as_ref());
         let reply = system.read_saved(|| (wire.decode_reply)(&reply));
         reply.map_err(|_| CallError::Malformed)
@@ -202,7 +202,8 @@ impl<M: Method> fmt::Debug for OnceCall<'_, M> {
 
 /// Sends attempts until one has a final answer, or the time is over.
 pub(super) async fn repeat<A: Actor>(
-    (to, passed): (&RawRef<A>, Passed),
+    to: &RawRef<A>,
+    FirstSend { passed, is_delayed }: FirstSend,
     method: &'static str,
     mut attempt: Attempt,
     timeout: Duration,
@@ -213,6 +214,9 @@ pub(super) async fn repeat<A: Actor>(
         To::Local(_) | To::Remote(_) => None,
     };
     let (deadline, mut to) = (began + timeout, to.clone());
+    if is_delayed {
+        tokio::time::sleep(PAUSE_MAX).await;
+    }
     if let Some(flushing) = pipeline::flush() {
         let flushed = timeout_at(deadline, flushing).await;
         flushed
@@ -290,17 +294,32 @@ pub(super) async fn repeat<A: Actor>(
     }
 }
 
-/// Fails if this node's throttle refuses the call. Only the first attempt can be throttled.
+/// The throttle's decision on a call that is going to be sent.
+#[derive(Clone, Copy, Default)]
+pub(super) struct FirstSend {
+    passed: Passed,
+    /// Whether the throttle has refused the call, which therefore waits as for any retry.
+    is_delayed: bool,
+}
+
+/// Fails if this node's throttle refuses the call, and the call cannot afford a retry. Further
+/// attempts are not throttled.
 pub(super) async fn pass_throttle<A: Actor>(
     to: &RawRef<A>,
     timeout: Duration,
-) -> Result<Passed, CallError> {
+) -> Result<FirstSend, CallError> {
     let passed = to.pass_throttle(Instant::now() + timeout.min(LONGEST));
-    if passed.is_none() {
+    let may_retry =
+        || PAUSE_MAX < timeout && matches!(&to.to, To::Redirected(it) if it.retries().take());
+    if passed.is_none() && !may_retry() {
         // Otherwise a caller that tries again at once would never yield.
         tokio::task::coop::consume_budget().await;
+        return Err(CallError::Busy);
     }
-    passed.ok_or(CallError::Busy)
+    Ok(FirstSend {
+        passed: passed.unwrap_or_default(),
+        is_delayed: passed.is_none(),
+    })
 }
 
 fn log_lost_nodes<A: Actor>(to: &RawRef<A>, method: &str, request: &str, lost_nodes: u32) {

@@ -10,14 +10,14 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::call::{pass_throttle, repeat};
+use super::call::{FirstSend, pass_throttle, repeat};
 use super::durable::REDIRECT_PAUSE;
 use super::sending::{call_endpoint, locate, not_sent, unpack};
 use super::{Attempt, ID};
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::{RawRef, To};
-use crate::actor::refs::redirect::{Passed, Waiter};
+use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::node_link::{
     Endpoint, MessageHead, ReceivedReply, RemoteActor, SentCall, archived,
 };
@@ -95,7 +95,7 @@ impl EncodedCall {
     /// Those of `once`.
     pub async fn once<A: Actor>(&self, to: &ActorRef<A>, key: &str) -> Result<Body, CallError> {
         let reply = match pass_throttle(ActorRef::raw(to), self.timeout).await {
-            Ok(passed) => self.repeat((to, passed), key, Duration::ZERO).await,
+            Ok(first) => self.repeat(to, first, key, Duration::ZERO).await,
             Err(error) => Err(error),
         };
         reply.inspect_err(|error| metrics::call_failed(A::NAME, self.method.name, error.label()))
@@ -112,7 +112,7 @@ impl EncodedCall {
     ) -> Result<Option<Body>, CallError> {
         // An actor refuses a call that is this old, unless it already has a reply for the key.
         match self
-            .repeat((to, Passed::default()), key, Duration::MAX)
+            .repeat(to, FirstSend::default(), key, Duration::MAX)
             .await
         {
             Err(CallError::TooOld) => Ok(None),
@@ -122,18 +122,13 @@ impl EncodedCall {
 
     async fn repeat<A: Actor>(
         &self,
-        (to, passed): (&ActorRef<A>, Passed),
+        to: &ActorRef<A>,
+        first: FirstSend,
         key: &str,
         age: Duration,
     ) -> Result<Body, CallError> {
         let (attempt, timeout) = (self.attempt(key, age)?, self.timeout.min(LONGEST));
-        let reply = repeat(
-            (ActorRef::raw(to), passed),
-            self.method.name,
-            attempt,
-            timeout,
-        )
-        .await;
+        let reply = repeat(ActorRef::raw(to), first, self.method.name, attempt, timeout).await;
         reply.map(|(reply, ..)| reply)
     }
 
