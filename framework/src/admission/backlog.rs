@@ -77,6 +77,7 @@ struct Tally {
     length: usize,
     offered: u32,
     missed: u32,
+    has_expiry: bool,
     departed: usize,
 }
 
@@ -135,6 +136,9 @@ impl Backlog {
     /// Notes a call whose deadline has passed in the queue.
     pub(super) fn note_expiry(&mut self) {
         self.count(0, 1);
+        if let Some(tally) = &mut self.tally {
+            tally.has_expiry = true;
+        }
     }
 
     /// Notes that the queue has been empty. During an overload the measured pace is kept, because
@@ -192,6 +196,7 @@ impl Backlog {
             length,
             offered: 0,
             missed: 0,
+            has_expiry: false,
             departed: 0,
         };
         let tally = *self.tally.get_or_insert(fresh);
@@ -220,6 +225,11 @@ impl Backlog {
             && length == 0
         {
             self.note_empty();
+        }
+        // Expired calls leave no room for others. Otherwise the queue would fill again without any
+        // refusal, and that would end the overload in the middle of a flood.
+        if let Some(overload) = self.overload.as_mut().filter(|_| tally.has_expiry) {
+            overload.halves = overload.halves.min(2 * length);
         }
     }
 }
@@ -358,6 +368,16 @@ mod tests {
         let mut server = Server::new();
         server.run(1_100, 10_000, 5 * SECOND);
         assert_eq!(server.run(100, 10_000, 5 * SECOND).refused, 10_000);
+    }
+
+    #[test]
+    fn a_queue_stays_short_after_the_onset_of_a_flood_has_expired() {
+        let mut server = Server::new();
+        server.run(1_500, 4_000, 5 * SECOND);
+        // The callers' nodes now throttle the flood.
+        assert!(server.run(5_000, 200, 5 * SECOND).expired > 0);
+        server.run(2_000, 200, 5 * SECOND);
+        assert!(server.deadlines.len() <= 501, "{}", server.deadlines.len());
     }
 
     #[test]

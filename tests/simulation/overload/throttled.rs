@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use quorate::testing::Simulation;
+use quorate_regions::HandOffTarget;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
 use tokio::time::{Instant, sleep};
@@ -119,4 +120,51 @@ fn a_flooded_key_does_not_throttle_the_other_keys_of_its_shard() {
 #[ignore = "slow: .ci/run scenarios"]
 fn calls_with_idempotency_keys_are_throttled_and_other_names_are_not() {
     simulate(async |node| flood(node.singleton(HOT), true, call_other_keys(node)).await);
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_flooded_singleton_moves_and_runs_no_refused_call() {
+    simulate(async |node| {
+        let hot = node.singleton(HOT);
+        let call = |_| {
+            let hot = hot.clone();
+            async move { hot.work(Cost::Mailbox).await }
+        };
+        let hand_off = async {
+            sleep(8 * SECOND).await;
+            let target = HandOffTarget::Region("south".parse()?);
+            node.cluster().hand_off(HOT.as_str(), target).await?;
+            Outcome::Ok(())
+        };
+        let worked_before = WORKED.get();
+        let (flood, handed_off) = tokio::join!(arrive(RATE, 16, call), hand_off);
+        handed_off?;
+        let flood = flood.await;
+        assert!(flood.failed.is_empty(), "{flood:?}");
+        assert!(flood.answered >= CAPACITY * 12, "{flood:?}");
+        assert_eq!(WORKED.get() - worked_before, flood.answered);
+
+        let after = arrive(CAPACITY / 2, 2, call).await;
+        after.await.assert_all_answered();
+        Ok(observer::check()?)
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn only_calls_at_the_onset_of_a_large_flood_time_out() {
+    simulate(async |node| {
+        let hot = node.singleton(HOT);
+        let call = |_| {
+            let hot = hot.clone();
+            async move { hot.work(Cost::Mailbox).await }
+        };
+        let onset = arrive(4 * RATE, 1, call).await;
+        let rest = arrive(4 * RATE, 15, call).await.await;
+        assert!(rest.failed.is_empty(), "{rest:?}");
+        assert!(rest.answered >= CAPACITY * 10, "{rest:?}");
+        assert!(!onset.await.failed.is_empty(), "no call has expired");
+        Ok(observer::check()?)
+    });
 }
