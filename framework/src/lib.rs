@@ -207,7 +207,7 @@ pub mod background;
 mod checked_file;
 pub mod durable;
 mod error;
-/// Hidden from the documentation, but kept because a release has published it.
+/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
 #[doc(hidden)]
 pub mod glossary {}
 mod header;
@@ -254,7 +254,7 @@ pub use crate::id::{ActorId, NodeId};
 pub use crate::system::SystemBuilder;
 
 // The items below are documented in the public modules. Do not add new items to this list.
-/// Hidden from the documentation, but kept because a release has published these paths.
+/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
 #[doc(hidden)]
 pub use crate::{
     actor::context::{Attachment, OnThread, TASKS_MAX, TooManyTasks},

@@ -193,7 +193,7 @@ mod controller;
 pub mod controller;
 #[doc(hidden)]
 pub mod discovery;
-/// This module is hidden from the documentation, but must stay because a release has exported it.
+/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
 #[doc(hidden)]
 pub mod docs;
 pub mod fencing;
@@ -262,8 +262,7 @@ pub use node::{
 pub use sharding::{ClusterChild, ClusterSupervisor, StartChildError, StopChildError};
 
 // These items are documented in the public modules. Do not add new items to this list.
-/// These paths are hidden from the documentation, but must stay because a release has exported
-/// them.
+/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
 #[doc(hidden)]
 pub use crate::{
     certificates::{CertificatesError, generate_secret},

@@ -100,7 +100,7 @@ mod streams;
 pub(crate) mod tick;
 mod transport;
 mod wire;
-/// Hidden from the documentation, but public, because a release has already exported it.
+/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
 #[doc(hidden)]
 pub mod wire_format;
 
@@ -122,12 +122,12 @@ pub use self::transport::tls::{Pem, Tls, TlsError};
 pub use self::wire::handshake::HelloError;
 pub use crate::header::ref_name::RefName;
 
-/// Hidden from the documentation, but public, because a release has already exported them.
+/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
 #[doc(hidden)]
 pub use self::{
     protocol::session,
     wire::{code, frame, handshake, incoming, outgoing},
 };
-/// Hidden from the documentation, but public, because a release has already exported them.
+/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
 #[doc(hidden)]
 pub use crate::message::{fingerprint, shape};

@@ -138,7 +138,7 @@ mod tasks;
 pub(crate) mod tree;
 pub(crate) mod unclean_exits;
 
-/// An empty module. It remains because a released version of the crate has it.
+/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
 #[doc(hidden)]
 pub mod rules {}
 
