@@ -81,7 +81,7 @@ async fn call_other_keys(node: &TestNode) -> Outcome {
 
 fn simulate(test: impl AsyncFn(&TestNode) -> Outcome + Sync) {
     Simulation::new().replays(0).run(async || {
-        let cluster = distant_regions(&["east"]).await?;
+        let cluster = distant_regions(&["east", "south"]).await?;
         test(cluster.node("west", 0)).await
     });
 }
