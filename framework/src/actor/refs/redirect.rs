@@ -27,13 +27,14 @@ pub use self::early::EarlyRedirector;
 pub(crate) use self::early::EarlyTarget;
 use self::shared_epoch::SharedEpoch;
 pub(crate) use self::throttled::Passed;
+use self::throttled::RefThrottle;
 pub(crate) use self::waiting::{Locating, Waiter};
 use super::actor_ref::ActorRef;
 use super::held_casts::{CastLimits, HeldCasts};
 use super::raw_ref::{RawRef, To};
 use crate::actor::Actor;
 use crate::actor::request::Refusal;
-use crate::admission::{RetryBudget, Throttle};
+use crate::admission::RetryBudget;
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, Rank, RefName};
 use crate::id::ActorId;
@@ -58,8 +59,7 @@ pub(crate) struct RedirectTarget<A: Actor> {
     has_many_actors: OnceLock<()>,
     /// See [`Redirector::share_retries`].
     retries: OnceLock<Arc<RetryBudget>>,
-    /// See [`Throttle::apply_to`].
-    throttle: OnceLock<Arc<Throttle>>,
+    pub(crate) throttle: RefThrottle,
     /// Creates the future that waits for a location. It is a function pointer so that this code is
     /// compiled only in programs that create a redirected ref.
     locating: fn(Arc<Self>, u64, Instant, bool) -> Locating<A>,
@@ -79,8 +79,6 @@ pub(crate) struct Located<A: Actor> {
     /// Counts how often the actor's overloaded node has refused to start it. A waiting call that
     /// admission may refuse fails when this changes.
     refusals: u32,
-    /// The time at which the actor has last refused a new call, for the throttle.
-    refused_at: Option<std::time::Instant>,
     /// Grows with each new location. A call that was refused waits for a higher one.
     pub(crate) version: u64,
     pub(crate) epoch: u64,
@@ -113,7 +111,6 @@ impl<A: Actor> Clone for Located<A> {
             failure: self.failure.clone(),
             is_absent: self.is_absent,
             refusals: self.refusals,
-            refused_at: self.refused_at,
             version: self.version,
             epoch: self.epoch,
             shared_epoch: self.shared_epoch.clone(),
@@ -131,7 +128,6 @@ impl<A: Actor> RedirectTarget<A> {
             failure: None,
             is_absent: false,
             refusals: 0,
-            refused_at: None,
             version: 0,
             epoch: 0,
             shared_epoch: None,
@@ -150,7 +146,7 @@ impl<A: Actor> RedirectTarget<A> {
             held_casts: OnceLock::new(),
             has_many_actors: OnceLock::new(),
             retries: OnceLock::new(),
-            throttle: OnceLock::new(),
+            throttle: RefThrottle::default(),
             locating: Self::boxed_wait,
         })
     }
@@ -301,7 +297,6 @@ impl<A: Actor> Redirector<A> {
                 failure: None,
                 is_absent: false,
                 refusals: located.refusals,
-                refused_at: located.refused_at,
                 version: located.version + 1,
                 epoch,
             };

@@ -241,7 +241,7 @@ pub(super) async fn repeat<A: Actor>(
                     Ok(reply) => {
                         if let Some(target) = target {
                             target.retries().note_answer();
-                            target.note_answer(passed);
+                            target.throttle.note_answer(passed);
                         }
                         return Ok(reply);
                     }
@@ -266,7 +266,9 @@ pub(super) async fn repeat<A: Actor>(
         let mut wait = pause;
         if failure == BUSY {
             wait = PAUSE_MAX;
-            target.inspect(|it| it.note_refusal(passed, deadline));
+            if let Some(target) = target {
+                target.throttle.note_refusal(passed, deadline, &**target);
+            }
         }
         if matches!(failure, Failure::Lost(CallError::NodeDown)) {
             lost_nodes += 1;
@@ -308,10 +310,12 @@ pub(super) async fn pass_throttle<A: Actor>(
     to: &RawRef<A>,
     timeout: Duration,
 ) -> Result<FirstSend, CallError> {
-    let passed = to.pass_throttle(Instant::now() + timeout.min(LONGEST));
-    let may_retry =
-        || PAUSE_MAX < timeout && matches!(&to.to, To::Redirected(it) if it.retries().take());
-    if passed.is_none() && !may_retry() {
+    let To::Redirected(target) = &to.to else {
+        return Ok(FirstSend::default());
+    };
+    let deadline = Instant::now() + timeout.min(LONGEST);
+    let passed = target.throttle.pass(deadline, &**target);
+    if passed.is_none() && !(PAUSE_MAX < timeout && target.retries().take()) {
         // Otherwise a caller that tries again at once would never yield.
         tokio::task::coop::consume_budget().await;
         return Err(CallError::Busy);

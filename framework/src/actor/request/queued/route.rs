@@ -204,7 +204,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
             return Need::error(CallError::LeaseExpired);
         };
         if let (To::Redirected(target), None) = (&self.to.to, &self.target) {
-            let Some(passed) = self.to.pass_throttle(self.wait.deadline) else {
+            let Some(passed) = target.throttle.pass(self.wait.deadline, &**target) else {
                 return self.next(RouteState::Throttled);
             };
             self.passed = passed;
@@ -315,11 +315,11 @@ impl<'a, A: Actor> CallRoute<'a, A> {
     #[inline]
     pub(super) fn note_end(&self, error: Option<&CallError>) {
         match (&self.to.to, error) {
-            (To::Redirected(target), None) => target.note_answer(self.passed),
+            (To::Redirected(target), None) => target.throttle.note_answer(self.passed),
             (To::Redirected(target), Some(CallError::Busy))
                 if !matches!(self.state, RouteState::Throttled) =>
             {
-                target.note_refusal(self.passed, self.wait.deadline);
+                (target.throttle).note_refusal(self.passed, self.wait.deadline, &**target);
             }
             _ => {}
         }
