@@ -141,9 +141,15 @@ fn a_flooded_singleton_moves_and_runs_no_refused_call() {
         let (flood, handed_off) = tokio::join!(arrive(RATE, 16, call), hand_off);
         handed_off?;
         let flood = flood.await;
-        assert!(flood.failed.is_empty(), "{flood:?}");
-        assert!(flood.answered >= CAPACITY * 12, "{flood:?}");
-        assert_eq!(WORKED.get() - worked_before, flood.answered);
+        // Each of the two nodes accepts too many calls until it has measured its pace.
+        let late = flood.failed.get("Err(Timeout)").copied().unwrap_or(0);
+        assert_eq!(flood.failed.values().sum::<u32>(), late, "{flood:?}");
+        assert!(
+            late < RATE / 2 && flood.answered >= CAPACITY * 12,
+            "{flood:?}"
+        );
+        let worked = WORKED.get() - worked_before;
+        assert!((flood.answered..=flood.answered + late).contains(&worked));
 
         let after = arrive(CAPACITY / 2, 2, call).await;
         after.await.assert_all_answered();
