@@ -3,7 +3,7 @@
 use tests::simulate;
 use tokio::time::{sleep, timeout};
 
-use super::super::cart::{add, only_till, till_and_carts};
+use super::super::cart::{only_till, till_and_carts};
 use super::super::world::World;
 use super::{ArchiveFolder, SECOND};
 
@@ -113,7 +113,9 @@ fn a_name_joins_the_archive_with_its_deploy_and_holds_it_up_when_no_node_runs_it
         let deploys = async {
             world.node().leave().await.unwrap();
             world.node().restart_with(till_and_carts).await.unwrap();
-            add(&world.cart("ann"), 1).await;
+            // Without commit marks, the restarted voter first waits for the end of its old leases.
+            let cart = world.cart("ann");
+            cart.add(1).timeout(60 * SECOND).await.unwrap().unwrap();
             world.until_archived().await;
             assert_eq!(world.history("carts ann").await, [Some(vec![1])]);
             world.node().leave().await.unwrap();
