@@ -132,8 +132,16 @@ async fn until_problem(node: &TestNode, words: &'static str) {
     assert_eq!(until_it_says(node, "status", words).await, Exit::Problem);
 }
 
+/// Waits until the status has no problem but a busy machine, which it names for a whole minute.
 async fn until_well(node: &TestNode) {
-    until_it_says(node, "status", "All is well").await;
+    until("the end of the problems", async || {
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        let (_, text) = ask(node, "status").await;
+        let problems: Vec<_> = text.lines().filter(|it| it.starts_with("- ")).collect();
+        let is_only_busy = matches!(problems[..], [it] if it.contains("too little processor time"));
+        (text.contains("All is well") || is_only_busy).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
