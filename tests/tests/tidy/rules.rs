@@ -129,11 +129,11 @@ fn cited_rules_exist() {
     let source = Source::new("x.rs", "fn r1_a() {}\n/// R2.\nlet r3 = 0;");
     assert_eq!(citations('R', &source), [(1, 1), (2, 2)]);
 
-    let mut missing = Vec::new();
+    let (sources, mut missing) = (sources(), Vec::new());
     for (letter, places, page) in PAGES {
         let (rules, mut count) = (read(page), 0);
         let is_here = |source: &&Source| places.iter().any(|place| source.is_in(place));
-        for source in sources().iter().filter(is_here) {
+        for source in sources.iter().filter(is_here) {
             for (line, rule) in citations(letter, source) {
                 count += 1;
                 let is_listed = ['.', '*']
