@@ -63,6 +63,7 @@ fn calls_to_a_sender_do_not_put_its_messages_off() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn messages_arrive_that_start_their_own_sender() {
     Simulation::new().replays(0).run(async || {
         let cluster = with_old_messages(0).await?;

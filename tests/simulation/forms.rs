@@ -59,6 +59,7 @@ program!(by_hand, draw_by_hand, ByHand);
 program!(by_itself, draw_by_itself, ByItself);
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_rolling_upgrade_to_the_other_form_and_back_loses_no_ticket() {
     Simulation::new().replays(0).run(change_forms);
 }

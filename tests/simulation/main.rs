@@ -34,10 +34,12 @@
 mod backups;
 mod bank;
 mod clocks;
+#[cfg(feature = "slow")]
 mod couriers;
 mod dependents;
 mod disks;
 mod effects;
+#[cfg(feature = "slow")]
 mod forms;
 mod handlers;
 mod history;

@@ -92,6 +92,7 @@ fn a_slow_disk_without_records_delays_no_save() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_region_forms_by_itself_beside_nodes_without_records_and_only_these_close_the_way_back() {
     run(async || {
         let cluster = start(4).await?;
@@ -133,6 +134,7 @@ fn a_node_changes_its_kind_only_with_an_empty_directory() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_node_without_records_that_was_removed_for_its_silence_follows_its_region_again() {
     run(async || {
         let cluster = start(2).await?;

@@ -61,6 +61,11 @@ pub const fn seed_count(all: u64) -> u64 {
     }
 }
 
+/// Returns how many of its rounds a test plays: all with the feature `slow`, and else a tenth.
+pub const fn round_count(all: u64) -> u64 {
+    seed_count(all)
+}
+
 /// Reports a test that this machine cannot run.
 ///
 /// # Panics

@@ -96,6 +96,7 @@ fn a_key_that_was_saved_beside_a_slow_clock_stays_when_the_third_clock_returns()
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_periodic_reminder_keeps_its_period_while_two_clocks_disagree() {
     Simulation::new().replays(0).run(async || {
         let cluster = start("east", account::singleton).await?;
@@ -196,6 +197,7 @@ async fn first_call<T>(
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_message_that_was_saved_while_two_clocks_disagreed_arrives_without_its_sender() {
     Simulation::new().replays(0).run(sleeping_sender);
 }

@@ -20,6 +20,7 @@ fn run(scenario: impl AsyncFn() -> Outcome + Sync) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_voter_with_a_changed_log_repairs_itself_at_its_start_and_then_carries_its_region() {
     run(async || {
         let notes = Notes::start(&[3]).await?;
@@ -56,6 +57,7 @@ async fn unread_damage() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_only_voter_keeps_its_damaged_files_until_the_loss_is_confirmed_as_the_status_says() {
     run(only_voter);
 }
@@ -198,6 +200,7 @@ async fn second_damage() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn damaged_files_stay_until_the_node_has_a_copy_also_across_a_loss_of_power() {
     run(interrupted_repair);
 }

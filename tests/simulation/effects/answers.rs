@@ -108,6 +108,7 @@ fn finds_an_answer_that_hides_a_later_attempt() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_restore_answers_each_effect_that_it_drops() {
     run(async || {
         let cluster = one_node(with_shops).await?;

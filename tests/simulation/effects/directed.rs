@@ -43,6 +43,7 @@ fn attempts() -> Vec<Instant> {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_effect_begins_one_round_trip_after_its_save() {
     run(async || {
         let [a, b, c] = REGIONS;
@@ -313,6 +314,7 @@ fn an_effect_may_call_its_own_actor_while_that_moves() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn expired_entries_leave_a_full_store() {
     run(async || {
         let cluster = one_node(with_keys).await?;

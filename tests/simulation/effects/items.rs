@@ -225,6 +225,7 @@ async fn interrupted() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_text_that_is_restored_to_its_middle_is_written_to_its_end_again() {
     run(restored);
 }

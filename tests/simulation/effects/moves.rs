@@ -57,6 +57,7 @@ fn assert_once_and_in_order() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_drain_neither_repeats_nor_reorders_effects() {
     let specs: [fn() -> ChildSpec<Shop>; 2] = [Shop::spec, || {
         Shop::spec().shutdown(Shutdown::After(20 * SECOND))
@@ -98,6 +99,7 @@ fn a_node_that_leaves_saves_the_results_of_actors_that_have_ended() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_move_repeats_no_effect_whose_answer_has_found_no_room_in_its_record() {
     run(async || {
         let cluster = one_node(with_shops).await?;
@@ -141,6 +143,7 @@ fn a_hanging_attempt_delays_a_move_by_the_shutdown_time_and_no_call() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_effects_for_which_a_caller_waits_go_on_during_a_move() {
     run(async || {
         let cluster = start(Shop::spec).await?;

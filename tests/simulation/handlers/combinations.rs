@@ -15,7 +15,10 @@ use super::store::Connection;
 use crate::{Outcome, observer};
 
 /// The scripts that run at the same time.
-const BATCH: u32 = 100;
+const BATCH: usize = 100;
+/// The test command plays every eleventh script. No choice of a script has a multiple of eleven
+/// values, so each value still occurs.
+const STRIDE: usize = if cfg!(feature = "slow") { 1 } else { 11 };
 
 #[test]
 fn each_end_of_a_method_follows_the_table_with_a_saved_field() {
@@ -40,9 +43,10 @@ fn each_end_of_a_method_follows_the_rules_of_an_autosaved_field() {
 async fn play_all<P: Plays>() -> Outcome {
     watch_panics();
     let (system, mut wrong) = (System::new("scripts"), Vec::new());
-    for first in (0..Script::COUNT).step_by(BATCH as usize) {
-        let scripts = (first..Script::COUNT.min(first + BATCH)).map(Script::numbered);
-        let played = join_all(scripts.map(|it| play::<P>(&system, it))).await;
+    let numbers = (0..Script::COUNT).step_by(STRIDE);
+    let scripts: Vec<_> = numbers.map(Script::numbered).collect();
+    for batch in scripts.chunks(BATCH) {
+        let played = join_all(batch.iter().map(|it| play::<P>(&system, *it))).await;
         wrong.extend(played.into_iter().flatten());
     }
     let some: Vec<_> = wrong.iter().step_by(1 + wrong.len() / 20).collect();

@@ -134,6 +134,7 @@ fn the_status_names_a_message_that_ends_its_own_sender() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_operator_lists_drops_and_retries_the_messages_of_many_senders() {
     run(async |cluster, purse| {
         for sender in ["ann", "eve", "bank"] {

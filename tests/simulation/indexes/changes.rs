@@ -43,6 +43,7 @@ fn a_new_index_fills_itself_without_starting_an_actor() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_rows_of_an_index_that_is_gone_are_deleted() {
     run(async || {
         let cluster = one_node(with_indexes).await?;
@@ -242,6 +243,7 @@ async fn rollback() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_index_is_filled_again_after_a_program_without_it() {
     run(rollback);
 }

@@ -74,6 +74,7 @@ fn the_rows_of_one_actor_with_the_same_key_all_count_and_share_a_page() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_index_shows_a_save_within_half_a_second_at_a_distance() {
     run(async || {
         let cluster = far_regions(with_indexes).await?;

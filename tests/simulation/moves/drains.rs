@@ -11,6 +11,7 @@ use crate::Outcome;
 use crate::planted::is_found;
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_node_that_wins_a_lease_as_it_drains_runs_no_actor() {
     Simulation::new()
         .seeds(crate::seed_count(2))

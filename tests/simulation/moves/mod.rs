@@ -12,6 +12,7 @@ mod drains;
 mod hand_offs;
 mod lost_state;
 mod scripted;
+#[cfg(feature = "slow")]
 mod shares;
 mod spreading;
 

@@ -58,6 +58,7 @@ fn nine_equal_nodes_in_unequal_regions_hold_seven_or_eight_shards_each() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn shares_follow_the_weights_of_the_nodes_whose_programs_run_the_name() {
     run(async || {
         let cluster = TestCluster::start(&[("east", 4)], scripted::keyed).await?;

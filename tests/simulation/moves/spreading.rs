@@ -76,6 +76,7 @@ async fn returning_node() -> Outcome {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_shard_pauses_after_a_move_that_it_has_given_up() {
     Simulation::new().replays(0).run(abandoned_move);
 }
@@ -147,6 +148,7 @@ fn shards_do_not_spread_while_the_other_regions_recover() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_singleton_does_not_fail_back_while_the_other_regions_recover() {
     Simulation::new().replays(0).run(fail_back_in_a_recovery);
 }

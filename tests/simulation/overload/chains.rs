@@ -66,6 +66,7 @@ fn compare_with_direct_calls(cost: Cost) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_singleton_behind_keyed_actors_answers_as_many_calls_as_directly() {
     compare_with_direct_calls(Cost::Mailbox);
 }

@@ -119,6 +119,7 @@ fn simulate(test: impl AsyncFn() -> Outcome + Sync) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_flood_of_new_keys_is_answered_at_the_capacity_of_the_processor() {
     simulate(async || Flood::KEYS.on_one_node().await);
 }
@@ -139,6 +140,7 @@ fn a_flooded_singleton_answers_at_its_own_pace() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn retries_do_not_add_to_a_flood() {
     let flood = Flood {
         has_idempotency_keys: true,

@@ -15,4 +15,5 @@ mod stalls;
 mod steps;
 #[cfg(feature = "slow")]
 mod sweep;
+#[cfg(feature = "slow")]
 mod writes;

@@ -50,6 +50,7 @@ async fn run_storms(
 }
 
 #[test]
+#[ignore = "slow: .ci/run amounts"]
 fn a_crash_storm_of_ten_thousand_children_leaks_no_memory() {
     if run_alone(a_crash_storm_of_ten_thousand_children_leaks_no_memory) {
         return;

@@ -4,6 +4,7 @@
 
 pub mod calls;
 pub mod casts;
+#[cfg(feature = "slow")]
 pub mod crash_storm;
 pub mod hibernation;
 pub mod idle_actors;

@@ -201,6 +201,7 @@ async fn a_ref_works_at_a_third_node_with_its_first_cast() {
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run amounts"]
 async fn refs_to_ever_more_nodes_open_no_more_sessions_than_allowed() {
     let broker = Node::start("broker").await;
     broker

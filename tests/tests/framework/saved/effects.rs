@@ -278,6 +278,7 @@ async fn a_node_bounds_the_attempts_of_one_kind_and_other_kinds_go_on() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run amounts"]
 async fn more_answers_than_a_record_holds_wait_for_a_failing_method_and_come_once() {
     let shop = Shop::open(async |n, _| Ok(n)).await;
     (0..600).for_each(|_| shop.failures.add(true));

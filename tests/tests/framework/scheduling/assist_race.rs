@@ -199,7 +199,7 @@ fn messages_stay_in_order_along_a_chain_of_actors_that_wait_for_room() {
                 let relays = relays.clone();
                 let sinks = sinks.clone();
                 tokio::spawn(async move {
-                    for n in 1..400_u64 {
+                    for n in 1..tests::round_count(400) {
                         let relay = &relays[((n * 7 + t) % 12) as usize];
                         if n.is_multiple_of(3) {
                             let got = tokio::time::timeout(
@@ -244,7 +244,7 @@ fn every_waiting_sender_learns_of_an_end_and_the_stopped_hook_runs_once_unless_k
         let sink = system.spawn(Sink::spec(seen.clone())).await.unwrap();
         let stopped = Arc::new(AtomicU64::new(0));
         let mut expected = 0;
-        for round in 0..400_u64 {
+        for round in 0..tests::round_count(400) {
             let relay = system
                 .spawn(Relay::spec(
                     vec![sink.clone()],

@@ -457,7 +457,7 @@ impl Sum {
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn an_actor_is_never_run_by_two_threads_at_the_same_time() {
     const CALLERS: u64 = 16;
-    const EACH: u64 = 2_000;
+    const EACH: u64 = tests::round_count(2_000);
     for policy in [
         InlinePolicy::Always,
         InlinePolicy::Measured,

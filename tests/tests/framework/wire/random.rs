@@ -51,14 +51,15 @@ fn read(incoming: &mut Incoming, rest: &mut &[u8], piece: usize) {
 }
 
 #[test]
-fn a_million_random_frames_cause_no_panic_and_no_damaged_one_is_accepted() {
+fn random_frames_cause_no_panic_and_no_damaged_one_is_accepted() {
+    const FRAMES: u64 = tests::round_count(1_000_000);
     let (mut dice, mut incoming) = (Dice::new(), Incoming::new());
     // Small numbers and ASCII reach further into the parser than any bytes do.
     let noise = dice.bytes(4096);
     let noises =
         [0, 1, 0x7f, 0xff].map(|mask| noise.iter().map(|it| it & mask).collect::<Vec<_>>());
     let (mut accepted, mut refused) = (0, 0);
-    for _ in 0..1_000_000 {
+    for _ in 0..FRAMES {
         let (kind, length) = (KINDS[dice.below(KINDS.len())], dice.below(128));
         let body = &noises[dice.below(4)][dice.below(2048)..][..padded_bytes(length)];
         let mut bytes = [&FrameHeader::build(kind, length, body), body].concat();
@@ -80,7 +81,7 @@ fn a_million_random_frames_cause_no_panic_and_no_damaged_one_is_accepted() {
         }
     }
     assert!(
-        accepted > 300_000 && refused > 100_000,
+        accepted > FRAMES * 3 / 10 && refused > FRAMES / 10,
         "{accepted}, {refused}"
     );
 }

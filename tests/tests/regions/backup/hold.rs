@@ -83,6 +83,7 @@ async fn interrupted_restore(kind: usize) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_hold_of_a_singleton_outlasts_its_command_and_its_holder_until_it_is_abandoned() {
     simulate(async || interrupted_restore(0).await);
 }
@@ -93,6 +94,7 @@ fn the_hold_of_keyed_actors_outlasts_its_command_and_its_holder_until_it_is_aban
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_hold_of_children_outlasts_its_command_and_its_holder_until_it_is_abandoned() {
     simulate(async || interrupted_restore(2).await);
 }

@@ -64,6 +64,7 @@ async fn begin_restore(world: &World, name: &str, command: &str) -> impl Future<
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_singleton_that_is_rewritten_while_it_is_read_is_of_one_moment() {
     simulate(async || {
         let world = World::alone(only_till).await;
@@ -123,6 +124,7 @@ fn a_backup_and_a_restore_begin_an_actor_again_when_its_holder_is_killed() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_abandoned_restore_leaves_the_actor_as_it_was_and_its_rows_go() {
     simulate(async || {
         let world = World::alone(only_carts).await;

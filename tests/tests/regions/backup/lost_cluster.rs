@@ -92,6 +92,7 @@ fn a_new_cluster_gets_the_states_tables_reminders_keys_and_messages_of_each_kind
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_paused_name_keeps_its_reminders_and_messages_back_while_other_names_run() {
     simulate(async || {
         let world = World::alone(till_and_carts).await;

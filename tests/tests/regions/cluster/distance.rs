@@ -77,6 +77,7 @@ async fn round_trips<T>(call: impl IntoFuture<Output = Result<T, CallError>>) ->
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_first_calls_of_a_far_key_take_one_round_trip_and_keep_their_order() {
     simulate(async || {
         let cluster = cluster().await;

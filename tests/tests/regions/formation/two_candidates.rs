@@ -49,7 +49,7 @@ fn without_faults_a_region_forms_once_with_all_nodes() {
 
 #[test]
 fn candidates_with_overlapping_views_never_both_form() {
-    for seed in 0..400 {
+    for seed in 0..tests::seed_count(400) {
         let mut world = World::new(seed, 5, &FormationSettings::automatic(3));
         world.loss = [0, 10, 30][(seed % 3) as usize];
         // Any two of these sets share a node, so two groups cannot form side by side.
@@ -77,7 +77,7 @@ fn candidates_with_overlapping_views_never_both_form() {
 
 #[test]
 fn after_faults_the_region_forms_with_all_nodes() {
-    for seed in 0..200 {
+    for seed in 0..tests::seed_count(200) {
         let mut world = World::new(seed, 4, &FormationSettings::automatic(3));
         world.loss = 20;
         let views: [&[usize]; 3] = [&[0, 1, 2], &[1, 2, 3], &[0, 2, 3]];
@@ -118,7 +118,7 @@ fn after_faults_the_region_forms_with_all_nodes() {
 
 #[test]
 fn wiped_disks_never_make_two_groups_that_share_a_voter() {
-    for seed in 0..300 {
+    for seed in 0..tests::seed_count(300) {
         let mut world = World::new(seed, 4, &FormationSettings::automatic(3));
         world.loss = 15;
         let views: [&[usize]; 3] = [&[0, 1, 2], &[1, 2, 3], &[0, 2, 3]];
@@ -146,7 +146,7 @@ fn wiped_disks_never_make_two_groups_that_share_a_voter() {
 #[test]
 fn literal_voters_form_once_whatever_discovery_shows() {
     let names = ["n0", "n2", "n3"].map(|name| NodeName::new(name).unwrap());
-    for seed in 0..200 {
+    for seed in 0..tests::seed_count(200) {
         let mut world = World::new(seed, 4, &FormationSettings::literal(names.clone()));
         world.loss = 20;
         for _ in 0..20 {

@@ -11,6 +11,7 @@ mod clusters;
 mod commands;
 mod document;
 mod events;
+#[cfg(feature = "slow")]
 mod faults;
 pub(crate) mod program;
 mod requests;

@@ -89,6 +89,7 @@ async fn assert_name_is_in_use(other: usize, has_copied_disk: bool) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_second_node_of_a_name_is_told_where_the_first_one_runs() {
     simulate(async || {
         for other in [1, 3] {

@@ -227,6 +227,7 @@ fn calls_hear_why_an_actor_does_not_start() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_cart_whose_saves_fail_disturbs_no_other_one() {
     simulate(async || {
         let site = TestCluster::start(&ONE_NODE_EACH, program);

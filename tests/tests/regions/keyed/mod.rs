@@ -5,4 +5,5 @@ mod hot_key;
 mod open_work;
 pub mod records;
 mod reminder_periods;
+#[cfg(feature = "slow")]
 pub mod waking;

@@ -230,6 +230,7 @@ fn a_node_that_only_calls_reads_lists_and_forgets_keys() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_region_that_was_cut_off_gets_the_saves_and_deletes_that_it_has_missed() {
     simulate(async || {
         let (site, _shop) = start(&ONE_NODE_EACH).await;
@@ -365,6 +366,7 @@ fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn many_reminders_wake_their_actors_after_all_nodes_were_down_and_few_stay_awake() {
     simulate(async || {
         const MANY: usize = 1_300;

@@ -63,6 +63,7 @@ impl Mailer {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn waiting_starts_and_handlers_of_one_name_delay_no_other_and_have_a_bound() {
     simulate(async || {
         const MANY: usize = 1_200;

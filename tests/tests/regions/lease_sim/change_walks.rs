@@ -68,6 +68,7 @@ fn no_seed_breaks_an_invariant_while_regions_come_and_go() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_change_ends_no_lease_while_all_regions_answer() {
     let mut changes = 0;
     for seed in seeds(QUIET_SEEDS) {

@@ -61,6 +61,7 @@ async fn until_west_is_silent_for(node: &TestNode, seconds: u64) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn growing_to_three_regions_sends_each_record_once_to_each_new_region() {
     simulate(async || {
         let mut cluster = TestCluster::start(&[("east", 1)], only_in_east)

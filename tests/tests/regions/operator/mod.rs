@@ -2,6 +2,7 @@
 
 mod access;
 pub mod admin;
+#[cfg(feature = "slow")]
 mod catching_up;
 mod certificates;
 mod changes;

@@ -14,6 +14,7 @@ use super::admin::get;
 use super::{COUNTER, COUNTERS, ask, program, start, until_it_says};
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn plan_and_history_know_the_singletons_of_other_programs() {
     simulate(async || {
         let cluster = TestCluster::start_with(

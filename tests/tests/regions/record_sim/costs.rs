@@ -64,6 +64,7 @@ fn a_region_that_is_away_causes_no_requests_to_the_others() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn repairs_imports_and_sweeps_go_through_all_pages() {
     let keys = 2 * PAGE_KEYS_MAX + 100;
     let mut world = filled(keys, &[0, 1]);

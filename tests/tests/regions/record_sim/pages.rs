@@ -205,6 +205,7 @@ fn a_repair_replaces_no_save_that_has_overtaken_it() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn tombstones_go_quickly_although_saves_never_pause() {
     let mut world = World::new(3, None);
     world.open(A);
@@ -232,6 +233,7 @@ fn catch_up(rows: usize) -> usize {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_region_catches_up_in_one_scan_although_it_misses_further_pages() {
     assert!(catch_up(10_000) < 20);
 }

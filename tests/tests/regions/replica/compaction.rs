@@ -13,6 +13,7 @@ const ENTRIES: u64 = 160;
 const ENTRY_BYTES: u64 = 1_000_000;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run scenarios"]
 async fn large_entries_do_not_fill_the_disk_even_while_a_voter_is_away() {
     write_without_a_voter(false).await;
 }

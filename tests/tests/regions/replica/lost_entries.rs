@@ -174,6 +174,7 @@ async fn the_next_process_of_a_directory_learns_which_one_is_dead() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_voter_that_remembers_the_lost_time_does_not_undo_what_followed() {
     let mut region = Region::of_three(fast_timing()).await;
     let [a, b, c] = ["a", "b", "c"].map(node);

@@ -6,6 +6,7 @@
 
 mod region;
 
+#[cfg(feature = "slow")]
 mod compaction;
 mod directory;
 mod engine_log;

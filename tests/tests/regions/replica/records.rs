@@ -147,6 +147,7 @@ async fn records_outlive_the_loss_of_each_disk_in_turn_and_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_file_of_records_that_does_not_fit_the_log_is_never_taken_for_empty() {
     let mut region = region().await;
     let [a, b] = ["a", "b"].map(node);

@@ -68,6 +68,7 @@ async fn until_all_have_ended(counted: &Arc<()>) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_actors_of_lost_leases_end_without_a_log_line_for_each() {
     simulate(async || {
         let (log, _guard) = LogCapture::install(Level::WARN);
@@ -102,6 +103,7 @@ impl Drop for Stuck {
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_stuck_actor_of_a_lost_lease_keeps_no_other_from_ending() {
     static STUCK: Name<Stuck> = Name::new("stuck");
     let counted = Arc::new(Mutex::new(None));

@@ -25,6 +25,7 @@ async fn until_rows(cluster: &TestCluster, name: &'static str, regions: usize, r
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn tables_beyond_the_size_of_a_record_survive_the_loss_of_each_region() {
     simulate(async || {
         let cluster = TestCluster::start(&REGIONS, all_kinds)
@@ -49,6 +50,7 @@ fn tables_beyond_the_size_of_a_record_survive_the_loss_of_each_region() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn each_way_to_forget_an_actor_deletes_its_rows_and_no_others() {
     simulate(async || {
         let cluster = TestCluster::start(&REGIONS[..1], all_kinds)
@@ -78,6 +80,7 @@ fn each_way_to_forget_an_actor_deletes_its_rows_and_no_others() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn rows_that_a_crash_has_left_behind_go_within_a_day() {
     simulate(async || {
         let cluster = TestCluster::start(&REGIONS[..1], all_kinds)

@@ -146,6 +146,7 @@ fn an_old_node_passes_a_shard_with_a_new_state_on() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn shards_of_a_new_node_spread_to_new_nodes_only() {
     simulate(async || {
         let cluster = start(&REGIONS, |node| match node.config().node.region.as_str() {

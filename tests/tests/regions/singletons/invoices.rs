@@ -13,7 +13,7 @@ use tests::{PATIENCE, simulate};
 use crate::cluster::config_file;
 
 /// How often a node is killed.
-const KILLS: usize = 24;
+const KILLS: usize = tests::round_count(24) as usize;
 
 pub(crate) static INVOICES: Name<Invoices> = Name::new("invoices");
 

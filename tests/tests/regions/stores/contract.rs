@@ -136,7 +136,8 @@ pub(crate) async fn many_idempotency_keys_outlive_a_crash_and_go_when_they_have_
     site: &Site,
 ) {
     let has_rows = site.store != Store::WithoutRows;
-    let count = if has_rows { 3_000 } else { 500 };
+    let is_large = has_rows && cfg!(feature = "slow");
+    let count = if is_large { 3_000 } else { 500 };
     assert_eq!(visit(&site.room().await, 0..count).await, count);
     site.crash(Duration::ZERO).await;
     let room = site.room().await;

@@ -1,4 +1,6 @@
 //! Tests moves of rows while reads and writes run. Each test run injects a fault at another step.
+//!
+//! Only every seventh step gets a fault, unless the environment variable `ALL_STEPS` is set.
 
 use std::sync::Weak;
 
@@ -142,8 +144,9 @@ async fn play(seed: u64, fault: Option<Fault>) -> u64 {
 #[tokio::test(start_paused = true)]
 async fn a_move_loses_and_revives_no_row_whichever_step_is_in_doubt_or_the_last_of_its_holder() {
     let kinds = [(false, false), (false, true), (true, false), (true, true)];
+    let stride = std::env::var_os("ALL_STEPS").map_or(7, |_| 1);
     for (seed, (is_applied, ends_lease)) in (0..).zip(kinds) {
-        for step in 1..=play(seed, None).await {
+        for step in (1..=play(seed, None).await).step_by(stride) {
             play(
                 seed,
                 Some(Fault {

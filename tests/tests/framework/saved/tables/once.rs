@@ -27,6 +27,7 @@ async fn count_to(last: u64, store: &(impl StateStore + Clone)) {
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run amounts"]
 async fn thousands_of_keys_keep_their_replies_beside_a_small_record() {
     let store = MemoryStore::default();
     count_to(5_000, &store).await;

@@ -3,10 +3,12 @@
 
 mod damage;
 mod erasure;
+#[cfg(feature = "slow")]
 mod full;
 mod moments;
 #[cfg(feature = "slow")]
 mod postgres;
+#[cfg(feature = "slow")]
 mod retention;
 mod watching;
 

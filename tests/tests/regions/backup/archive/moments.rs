@@ -147,6 +147,7 @@ fn a_command_that_outlives_its_cluster_keeps_the_empty_one_out_of_the_history() 
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_base_of_a_singleton_has_the_entries_that_are_only_in_its_record() {
     simulate(async || {
         let archive = ArchiveFolder::new();
@@ -234,6 +235,7 @@ fn one_key_goes_back_to_a_moment_and_the_undo_file_takes_that_back() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_time_within_a_gap_takes_the_moment_before_and_says_so() {
     simulate(async || {
         let archive = ArchiveFolder::new();

@@ -44,6 +44,7 @@ fn the_archive_of_another_region_does_not_stand_in_for_that_of_a_node() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_status_says_when_a_new_name_cannot_be_archived() {
     simulate(async || {
         let archive = ArchiveFolder::new();
@@ -65,6 +66,7 @@ fn the_status_says_when_a_new_name_cannot_be_archived() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn the_status_says_when_objects_vanish_before_their_time() {
     simulate(async || {
         let archive = ArchiveFolder::new();
@@ -106,6 +108,7 @@ fn the_command_names_the_nodes_that_keep_no_journal() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_name_joins_the_archive_with_its_deploy_and_holds_it_up_when_no_node_runs_it() {
     simulate(async || {
         let archive = ArchiveFolder::new();

@@ -14,6 +14,7 @@ mod audit;
 mod calls;
 mod clients;
 mod commands;
+#[cfg(feature = "slow")]
 mod descriptors;
 mod ends;
 mod expiry;
@@ -21,6 +22,7 @@ mod files;
 mod http;
 mod internal;
 mod mistakes;
+#[cfg(feature = "slow")]
 mod moves;
 mod revocations;
 

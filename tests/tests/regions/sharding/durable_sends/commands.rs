@@ -68,6 +68,7 @@ fn the_status_names_a_message_until_it_is_delivered_or_dropped() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_dropped_message_lets_the_next_one_pass_for_each_kind_of_sender() {
     simulate(async || {
         let world = World::apart().await;
@@ -96,6 +97,7 @@ fn a_dropped_message_lets_the_next_one_pass_for_each_kind_of_sender() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn an_outbox_in_rows_outlives_its_forgotten_sender_and_leaves_no_row() {
     simulate(async || {
         let world = World::alone().await;

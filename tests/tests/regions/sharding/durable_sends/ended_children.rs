@@ -7,6 +7,7 @@ use super::Ending::{Forget, Stay};
 use super::{JOBS, World, pay, received};
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_child_that_ends_after_the_time_of_its_batch_leaves_no_key() {
     simulate(async || {
         let world = World::alone().await;
@@ -53,6 +54,7 @@ fn after_an_outage_only_the_unhandled_message_waits_for_the_next_child() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn children_that_pay_themselves_or_each_other_and_end_leave_no_key() {
     simulate(async || {
         let world = World::apart().await;

@@ -71,6 +71,7 @@ fn a_receiver_that_fails_holds_up_only_its_own_messages() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_reply_port_and_a_full_mailbox_lose_and_repeat_nothing() {
     simulate(async || {
         let world = World::apart().await;

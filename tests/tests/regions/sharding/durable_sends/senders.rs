@@ -66,6 +66,7 @@ fn keyed_senders_deliver_after_each_kind_of_end_without_another_start() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn children_deliver_after_each_kind_of_end_and_leave_no_record() {
     simulate(async || {
         let world = World::apart().await;
@@ -94,6 +95,7 @@ fn children_deliver_after_each_kind_of_end_and_leave_no_record() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_new_child_or_actor_takes_the_outbox_of_its_key_over_in_order() {
     simulate(async || {
         let world = World::apart().await;

@@ -48,6 +48,7 @@ async fn a_shard_whose_key_does_not_yield_serves_its_other_keys_and_moves_when_t
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn children_run_again_beside_one_without_a_time_limit_and_none_loses_its_state() {
     simulate(async || {
         let (nodes, [slow, other]) = (TwoNodes::start(Shutdown::Infinity).await, neighbours());

@@ -36,6 +36,7 @@ fn a_moving_shard_serves_other_keys_and_the_calls_of_a_handler_that_it_waits_for
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_child_that_was_stopped_for_a_move_starts_again_for_a_handler_that_calls_it() {
     simulate(async || {
         let (nodes, [payer, payee]) = (TwoNodes::start(PATIENT).await, neighbours());
@@ -81,6 +82,7 @@ fn no_call_fails_while_keys_that_call_keys_all_the_time_move() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn no_call_fails_while_actors_that_stay_keep_slow_keys_of_a_moving_shard_busy() {
     simulate(async || {
         let (nodes, keys) = (TwoNodes::start(PATIENT).await, neighbours::<64>());
@@ -111,6 +113,7 @@ fn no_call_fails_while_actors_that_stay_keep_slow_keys_of_a_moving_shard_busy() 
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn hooks_may_call_keys_of_their_shard_and_a_move_ends_when_they_start_each_other() {
     simulate(async || {
         let (nodes, [one, other]) = (TwoNodes::start(PATIENT).await, neighbours());
