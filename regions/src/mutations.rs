@@ -171,6 +171,8 @@ pub enum Mutation {
     ImportsFromTooFew,
     /// A region imports no fence (breaks K5).
     ImportsNoFence,
+    /// A region takes over a fence only after it has compared its rows (breaks K5).
+    ImportsFenceLate,
     /// A region imports no floors (breaks K5).
     ImportsNoFloors,
     /// A recovering region keeps its rows of deleted keys whose tombstones the other regions have

@@ -1,14 +1,19 @@
 //! Imports the records of one shard from the other regions (K5).
 //!
 //! ```text
-//!  read summaries --> list heads --> load later rows --> write them --> write floors and fence
-//!                         ^--------- more heads follow -------+
+//!  read summaries --> list heads --> load later rows --> write them --> write floors
+//!    ^        |           ^--------- more heads follow -------+
+//!    |        v
+//!  write a higher fence
 //! ```
 //!
 //! A *head* describes a row without its record. The *floor* of a bucket is a label (an epoch and a
 //! version): every key without a row counts as deleted by a save with that label. The *fence* is
 //! the lowest epoch that may still write the shard. A large shard is divided once its summaries are
 //! read, and its buckets are imported side by side.
+//!
+//! The fence is written before the rows are compared. Otherwise a late save of an old holder could
+//! add a row after the comparison, and that row would outlive the deletion of its key.
 //!
 //! The floors are read before the rows, and written after them. Otherwise a floor could hide a
 //! record that was saved meanwhile, or one that an interrupted import has not copied yet.
@@ -56,6 +61,7 @@ pub(super) struct ShardImport {
 #[derive(Debug)]
 enum ImportStage {
     Summaries,
+    Fence,
     Heads,
     Loads(Vec<Wanted>),
     Rows,
@@ -98,7 +104,15 @@ impl ShardImport {
     ) -> ImportOps {
         let replies: Vec<_> = replies.into_values().flatten().collect();
         match std::mem::replace(&mut self.stage, ImportStage::Rows) {
+            ImportStage::Summaries if self.note_fences(&replies) => {
+                self.stage = ImportStage::Fence;
+                return self.write_floors(BTreeMap::new());
+            }
             ImportStage::Summaries => self.note_summaries(&replies),
+            ImportStage::Fence => {
+                self.stage = ImportStage::Summaries;
+                return self.ask_all(&ShardRead::Summary);
+            }
             ImportStage::Heads => self.note_heads(&replies),
             ImportStage::Loads(asked) => self.note_loads(asked, replies),
             ImportStage::Rows => {}
@@ -115,8 +129,22 @@ impl ShardImport {
         } else {
             self.stage = ImportStage::Floors;
             let floors = std::mem::take(&mut self.floors);
-            [(OWN, vec![self.write_op(ShardOp::ImportFloors(floors))])].into()
+            self.write_floors(floors)
         }
+    }
+
+    /// Notes the highest fence, and returns whether the region that imports has a lower one.
+    fn note_fences(&mut self, replies: &[RecordReply]) -> bool {
+        let fences = replies.iter().map(|reply| match reply {
+            RecordReply::Summary(summary) => summary.fence.unwrap_or(Epoch(0)),
+            _ => Epoch(0),
+        });
+        let fences: Vec<_> = fences.collect();
+        if !Mutation::ImportsNoFence.is_planted() {
+            self.fence = fences.iter().copied().fold(self.fence, Ord::max);
+        }
+        fences.get(OWN).is_some_and(|own| *own < self.fence)
+            && !Mutation::ImportsFenceLate.is_planted()
     }
 
     fn note_summaries(&mut self, replies: &[RecordReply]) {
@@ -124,10 +152,6 @@ impl ShardImport {
             RecordReply::Summary(summary) => Some(summary),
             _ => None,
         });
-        if !Mutation::ImportsNoFence.is_planted() {
-            let fences = summaries.clone().filter_map(|it| it.fence);
-            self.fence = fences.fold(self.fence, Ord::max);
-        }
         for (bucket, summary) in summaries.clone().flat_map(|it| &it.buckets) {
             if let Some(floor) = summary.floor
                 && !Mutation::ImportsNoFloors.is_planted()
@@ -239,6 +263,11 @@ impl ShardImport {
             ops.push(op);
         }
         [(OWN, ops)].into()
+    }
+
+    /// Writes floors, and with them the fence.
+    fn write_floors(&self, floors: BTreeMap<u8, SaveLabel>) -> ImportOps {
+        [(OWN, vec![self.write_op(ShardOp::ImportFloors(floors))])].into()
     }
 
     fn ask_all(&self, question: &ShardRead) -> ImportOps {

@@ -3,11 +3,11 @@
 use quorate_regions::controller::RegionSettling;
 use quorate_regions::id::{RaftGroupId, RegionName};
 use quorate_regions::mutations::Mutation;
-use quorate_regions::records::{ImportAnswer, ImportRequest};
+use quorate_regions::records::{ImportAnswer, ImportRequest, ShardOp};
 
 use super::super::lease_sim::dice::Dice;
 use super::region::Region;
-use super::schedules::{A, ALL, B, C, D, E, K, play};
+use super::schedules::{A, ALL, B, C, D, E, K, op, play};
 use super::world::{TERM, TICK, World, neighbour};
 
 const SEEDS: u64 = 300;
@@ -135,7 +135,7 @@ fn a_key_that_is_deleted_and_swept_during_its_import_does_not_come_back() {
         let mut held_back = Vec::new();
         while held_back.is_empty() {
             for request in world.regions[B].settle(world.now) {
-                if request.tag.is_own() && request.request.is_write() {
+                if matches!(op(&request.request), Some(ShardOp::Import(..))) {
                     held_back.push(request);
                 } else {
                     world.answer_settling(B, &request, false);
@@ -146,6 +146,33 @@ fn a_key_that_is_deleted_and_swept_during_its_import_does_not_come_back() {
         world.settle();
         world.sweep_in(K, &[A, B]);
         world.answer_settling(B, &held_back[0], false);
+        world.remove_region(A);
+        world.start_by(&[B]);
+    });
+}
+
+#[test]
+fn a_late_save_of_an_old_holder_during_an_import_revives_no_key() {
+    play(1, &[Mutation::ImportsFenceLate], |world| {
+        let old = world.begin(A, &[A]);
+        world.save(K);
+        world.take_over(A);
+        world.sweep_in(K, &[A]);
+        world.add_region();
+        // The old holder learns of the new region, and sends its save there too.
+        for packet in world.take(|it| it.holder == old) {
+            let answer = world.deliver(packet.region, &packet.request);
+            world.answer(&packet, Some(answer));
+        }
+        while !world.regions[B].has_settled() {
+            for request in world.regions[B].settle(world.now) {
+                let op = op(&request.request);
+                if matches!(op, Some(ShardOp::ImportFloors(floors)) if !floors.is_empty()) {
+                    world.arrive(old, &[B]);
+                }
+                world.answer_settling(B, &request, false);
+            }
+        }
         world.remove_region(A);
         world.start_by(&[B]);
     });
