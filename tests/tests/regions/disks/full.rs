@@ -126,9 +126,11 @@ async fn a_full_disk_takes_removals_and_the_delete_of_a_key_whose_save_is_stuck(
     until("a save", async || file.write().await.ok()?.ok()).await;
 
     leave_free(36);
+    // Each line is new, because replacing one that is still in the record needs no room.
+    let mut lines = 1..=u8::MAX;
     until("a refusal", async || {
         file.write().await.ok()?.ok()?;
-        (file.put(0).await == Ok(Err(SaveError::Full))).then_some(())
+        (file.put(lines.next()?).await == Ok(Err(SaveError::Full))).then_some(())
     })
     .await;
     until("removals", async || file.remove_all().await.ok()?.ok()).await;
