@@ -1,4 +1,5 @@
 //! Each script runs once in an actor of its own, and must do exactly what the model says.
+//! Without the feature `slow`, only every eleventh script runs.
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
@@ -16,8 +17,8 @@ use crate::{Outcome, observer};
 
 /// The scripts that run at the same time.
 const BATCH: usize = 100;
-/// The test command plays every eleventh script. No choice of a script has a multiple of eleven
-/// values, so each value still occurs.
+/// The distance between the scripts that are played. Eleven shares no factor with the number of
+/// values of any field of a script, so each value still occurs.
 const STRIDE: usize = if cfg!(feature = "slow") { 1 } else { 11 };
 
 #[test]

@@ -132,7 +132,7 @@ async fn until_problem(node: &TestNode, words: &'static str) {
     assert_eq!(until_it_says(node, "status", words).await, Exit::Problem);
 }
 
-/// Waits until the status has no problem but a busy machine, which it names for a whole minute.
+/// Waits until the status has no problem. Allows a busy machine, which stays named for a minute.
 async fn until_well(node: &TestNode) {
     until("the end of the problems", async || {
         tokio::time::sleep(Duration::from_millis(200)).await;
