@@ -173,6 +173,8 @@ pub enum Mutation {
     ImportsNoFence,
     /// A region takes over a fence only after it has compared its rows (breaks K5).
     ImportsFenceLate,
+    /// A removed region that recovers imports records, into another region (breaks K5).
+    ImportsWhenRemoved,
     /// A region imports no floors (breaks K5).
     ImportsNoFloors,
     /// A recovering region keeps its rows of deleted keys whose tombstones the other regions have

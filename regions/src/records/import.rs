@@ -318,6 +318,10 @@ impl RecordImport {
                 .filter(|_| !must_wait)
                 .map(ImportSubject::Settling);
         }
+        // A removed region is not among `regions`, so it would write into another region.
+        if acceptor.is_removed() && !Mutation::ImportsWhenRemoved.is_planted() {
+            return None;
+        }
         Some(ImportSubject::Recovery(
             acceptor.recovery()?,
             acceptor.binding()?,

@@ -141,8 +141,8 @@ pub enum ShardOp {
     /// Adds a row of another region, unless the key has a later label. Only a region that recovers
     /// (K5), or that settles after a change of the regions (K6), accepts it.
     Import(String, Versioned),
-    /// Raises the floors of buckets, after all their rows are imported. Only a region that recovers
-    /// (K5) or settles (K6) accepts it.
+    /// Raises the floors of buckets, after all their rows are imported. Without floors, it raises
+    /// only the fence. Only a region that recovers (K5) or settles (K6) accepts it.
     ImportFloors(BTreeMap<u8, SaveLabel>),
     /// Saves up to [`PAGE_KEYS_MAX`] records, each as by `Save`. Needs format 4.
     SaveMany(Vec<KeySave>),

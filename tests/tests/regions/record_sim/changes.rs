@@ -179,6 +179,37 @@ fn a_late_save_of_an_old_holder_during_an_import_revives_no_key() {
 }
 
 #[test]
+fn a_removed_region_that_recovers_deletes_no_key_in_another_region() {
+    play(3, &[Mutation::ImportsWhenRemoved], |world| {
+        world.begin(A, ALL);
+        world.start(&neighbour(K));
+        world.run(ALL);
+        world.save_in(&neighbour(K), ALL);
+        world.sweep_in(&neighbour(K), ALL);
+        world.remove_region(C);
+        world.regions[C].begin_recovery(world.now);
+        let mut late_floors = Vec::new();
+        for _ in 0..10 {
+            world.pass(TERM);
+            for request in world.import_requests(C) {
+                if matches!(op(&request.request), Some(ShardOp::ImportFloors(_))) {
+                    late_floors.push(request);
+                } else {
+                    let answer = world.deliver_import(&request);
+                    world.regions[C].answer_recovery(world.now, request.tag, answer);
+                }
+            }
+        }
+        world.wipe(A);
+        for request in &late_floors {
+            world.deliver_import(request);
+        }
+        world.recover(A);
+        world.start_by(&[A, B]);
+    });
+}
+
+#[test]
 fn a_holder_does_not_start_from_a_copy_that_its_source_has_imported() {
     play(5, &[Mutation::TrustsCopies], |world| {
         world.begin(A, ALL);

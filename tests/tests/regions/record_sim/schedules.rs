@@ -25,6 +25,7 @@ pub(super) fn play(regions: usize, faults: &[Mutation], schedule: impl Fn(&mut W
     for fault in faults {
         let mut world = World::new(regions, Some(*fault));
         schedule(&mut world);
+        println!("{fault:?}: {:?}", world.violation);
         assert!(world.violation.is_some(), "{fault:?} breaks nothing");
     }
 }
@@ -98,7 +99,7 @@ impl World {
         self.run(regions);
     }
 
-    fn wipe(&mut self, region: usize) {
+    pub(super) fn wipe(&mut self, region: usize) {
         let region = &mut self.regions[region];
         region.restore(self.now, region.empty.clone());
     }

@@ -290,7 +290,9 @@ impl World {
             (region.lagging, region.lacks_room) = (None, false);
             region.recovery.reset_import();
         }
-        (0..self.regions.len()).for_each(|region| self.recover(region));
+        for region in self.voting() {
+            self.recover(region);
+        }
         self.settle_new_regions();
         let (now, config) = (self.now, self.config.clone());
         self.newest().adopt_config(now, &config);
