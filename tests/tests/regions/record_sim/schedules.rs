@@ -25,7 +25,6 @@ pub(super) fn play(regions: usize, faults: &[Mutation], schedule: impl Fn(&mut W
     for fault in faults {
         let mut world = World::new(regions, Some(*fault));
         schedule(&mut world);
-        println!("{fault:?}: {:?}", world.violation);
         assert!(world.violation.is_some(), "{fault:?} breaks nothing");
     }
 }
