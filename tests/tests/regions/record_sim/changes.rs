@@ -210,6 +210,25 @@ fn a_removed_region_that_recovers_deletes_no_key_in_another_region() {
 }
 
 #[test]
+fn the_last_region_settles_while_the_removed_one_stays_in_its_recovery() {
+    play(1, &[], |world| {
+        world.begin(A, &[A]);
+        world.add_region();
+        world.settle_region(B, &[]);
+        world.settle_region(A, &[]);
+        world.remove_region(B);
+        world.regions[B].begin_recovery(world.now);
+        for _ in 0..10 {
+            world.pass(TERM);
+            assert!(world.import_requests(B).is_empty());
+            assert!(!world.regions[B].has_proposed_end());
+        }
+        world.settle_region(A, &[]);
+        world.start_by(&[A]);
+    });
+}
+
+#[test]
 fn a_holder_does_not_start_from_a_copy_that_its_source_has_imported() {
     play(5, &[Mutation::TrustsCopies], |world| {
         world.begin(A, ALL);
