@@ -116,11 +116,7 @@ async fn a_node_runs_until_a_signal_arrives_and_then_leaves() {
     let cluster = join().await.expect("it joins");
 
     // The first poll of `run` installs the handlers of the signals.
-    let own_process = std::process::id().to_string();
-    let terminate = async {
-        let kill = Command::new("kill").args(["-TERM", &own_process]).status();
-        assert!(kill.expect("`kill` exists").success());
-    };
+    let terminate = async { signal(std::process::id(), Signal::TERM) };
     let (left, ()) = tokio::join!(cluster.run(), terminate);
     left.expect("nothing is stuck");
 
