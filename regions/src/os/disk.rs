@@ -48,7 +48,7 @@ impl CheckedDatabase {
         }
         forget_cached(&file, path);
         read_into_cache(&file);
-        Self::on(builder, Arc::new(FileBackend::new(file)?))
+        Self::on(builder, Arc::new(FileBackend::new(file)))
     }
 
     /// Works like [`open`](Self::open), but on any storage backend.

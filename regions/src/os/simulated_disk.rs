@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use quorate::host::Mutex;
 use quorate::host::world::{SimulatedHost, random_below};
+use redb::{BackendError, StorageBackend};
 
 use super::disk_faults::{DiskDamage, DiskFailure, DiskFaults};
 
@@ -215,27 +216,27 @@ impl SimulatedFile {
     }
 }
 
-impl redb::StorageBackend for SimulatedFile {
-    fn len(&self) -> io::Result<u64> {
+impl StorageBackend for SimulatedFile {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.file.metadata()?.len())
     }
 
-    fn read(&self, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, bytes: &mut [u8]) -> Result<(), BackendError> {
         (self.disk.state.lock().faults).check_read(self.inode, offset, bytes.len())?;
-        self.file.read_exact_at(bytes, offset)
+        Ok(self.file.read_exact_at(bytes, offset)?)
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         self.check_process()?;
         let old_length = self.len()?;
         if length > old_length {
             self.disk.state.lock().faults.check(DiskFailure::Full)?;
             self.note(Undo::Growth { old_length });
         }
-        self.file.set_len(length)
+        Ok(self.file.set_len(length)?)
     }
 
-    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, bytes: &[u8]) -> Result<(), BackendError> {
         self.check_process()?;
         self.disk.state.lock().faults.check(DiskFailure::Writes)?;
         let mut old = vec![0; bytes.len()];
@@ -243,10 +244,10 @@ impl redb::StorageBackend for SimulatedFile {
         self.file.read_at(&mut old, offset)?;
         (self.disk.state.lock().faults).note_write((self.inode, &self.file), offset, &old);
         self.note(Undo::Write { offset, old });
-        self.file.write_all_at(bytes, offset)
+        Ok(self.file.write_all_at(bytes, offset)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.check_process()?;
         self.disk.begin_sync()?;
         self.disk

@@ -11,7 +11,7 @@ use openraft::RaftLogReader;
 use openraft::storage::RaftLogStorage;
 use openraft::vote::RaftLeaderIdExt;
 use redb::backends::InMemoryBackend;
-use redb::{Database, StorageBackend};
+use redb::{BackendError, Database, StorageBackend};
 
 use crate::format::FormatVersion;
 use crate::formation::{FormationState, FormedGroup};
@@ -50,27 +50,27 @@ struct FaultyDisk {
 }
 
 impl StorageBackend for FaultyDisk {
-    fn len(&self) -> Result<u64, io::Error> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.memory.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), io::Error> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.memory.read(offset, out)
     }
 
-    fn set_len(&self, len: u64) -> Result<(), io::Error> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         check_space(&self.faults)?;
         self.memory.set_len(len)
     }
 
-    fn sync_data(&self) -> Result<(), io::Error> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         if self.faults.sync.load(Ordering::SeqCst) {
-            return Err(io::Error::other("the sync failed"));
+            return Err(io::Error::other("the sync failed").into());
         }
         self.memory.sync_data()
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> Result<(), io::Error> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         check_space(&self.faults)?;
         self.memory.write(offset, data)
     }

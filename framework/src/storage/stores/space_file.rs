@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use redb::backends::FileBackend;
-use redb::{Database, Error, ReadOnlyTable, ReadableDatabase, TableDefinition};
+use redb::{Database, Error, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition};
 
 use super::{RowPage, RowRange};
 use crate::checked_file::CheckedFile;
@@ -44,7 +44,7 @@ impl SpaceFile {
         if file.metadata()?.len() == 0 {
             return Err(io::Error::other("the file is empty").into());
         }
-        let storage = Arc::new(FileBackend::new(file)?);
+        let storage = Arc::new(FileBackend::new(file));
         Ok(Self(checks.open(builder(), storage)?))
     }
 
@@ -74,7 +74,7 @@ impl SpaceFile {
         checks: &CheckedFile,
         work: impl FnOnce(&SpaceRows) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let storage = Arc::new(FileBackend::new(File::open(path)?)?);
+        let storage = Arc::new(FileBackend::new(File::open(path)?));
         let file = checks.open_read_only(&builder(), storage)?;
         work(&SpaceRows::of(&file)?)
     }
@@ -83,6 +83,10 @@ impl SpaceFile {
 impl SpaceRows {
     fn of(file: &impl ReadableDatabase) -> Result<Self, Error> {
         Ok(Self(file.begin_read()?.open_table(ROWS)?))
+    }
+
+    pub(super) fn is_empty(&self) -> Result<bool, Error> {
+        Ok(self.0.first()?.is_none())
     }
 
     pub(super) fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {

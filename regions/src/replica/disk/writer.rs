@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use quorate::host::{CheckedFile, Mutex, spawn_disk_work};
+use redb::ReadableTable as _;
 use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 

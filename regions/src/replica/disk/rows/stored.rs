@@ -45,7 +45,7 @@ impl StoredRows {
         keys: (Bound<&[u8]>, Bound<&[u8]>),
         is_reversed: bool,
     ) -> io::Result<RowIter<'_>> {
-        let rows = ReadableTable::range::<&[u8]>(&*self.table, keys).map_err(io_error)?;
+        let rows = ReadableTable::range(&*self.table, keys).map_err(io_error)?;
         Ok(Box::new(directed(rows, is_reversed).map(|row| {
             let (key, value) = row.map_err(io_error)?;
             let value = verified(key.value(), value.value())?;
