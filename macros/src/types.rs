@@ -147,6 +147,17 @@ pub(crate) fn is_plain(ty: &Type) -> bool {
     owned_parts(ty).iter().all(|it| is_named(it, PLAIN))
 }
 
+/// Returns the inner type of `Result<Result<..>, ..>`.
+pub(crate) fn inner_result(ty: &Type) -> Option<&Type> {
+    let PathArguments::AngleBracketed(list) = &last_segment(ty)?.arguments else {
+        return None;
+    };
+    match list.args.first()? {
+        GenericArgument::Type(inner) if is_named(inner, &["Result"]) => Some(inner),
+        _ => None,
+    }
+}
+
 /// Returns whether all names in a type are names of the standard library's message types.
 pub(crate) fn is_standard(ty: &Type) -> bool {
     owned_parts(ty)

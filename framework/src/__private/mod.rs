@@ -39,7 +39,10 @@ pub use crate::actor::request::{
 pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start::start_error::StartError;
 pub use crate::actor::turn::error_text::ErrorFormats;
-pub use crate::actor::turn::{PlainReply, end_port_method};
+pub use crate::actor::turn::{
+    ErrorFinder, HasErrorFinder, PlainReply, ReplyType, end_inline_method, end_port_method,
+    no_error, watch_port,
+};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::Info;

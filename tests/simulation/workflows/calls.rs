@@ -52,6 +52,24 @@ fn a_passing_error_is_repeated_for_days_and_any_other_is_the_reply() {
 }
 
 #[test]
+fn a_step_that_is_refused_within_an_ok_changes_nothing_and_is_not_undone() {
+    run(async || {
+        let (cluster, script) = start(async |w| {
+            let ann = w.keyed(WALLETS).get("ann");
+            w.call("lend", ann.credit(5)).await;
+            let debit = w.call("take", ann.checked_debit(8)).undo(ann.credit(8));
+            let rest = debit.await.map_err(|it| it.to_string())??;
+            Ok(rest.to_string())
+        })
+        .await?;
+        let refused = WorkflowOutcome::Failed("not enough".to_owned());
+        assert_eq!(outcome(&script).await?, refused);
+        assert_eq!(balance(&cluster, "ann").await?, 5);
+        Ok(())
+    });
+}
+
+#[test]
 fn a_turn_that_is_not_one_write_is_undone_and_stalls_its_workflow() {
     run(refused_turns);
 }

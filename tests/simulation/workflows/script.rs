@@ -82,6 +82,13 @@ impl Wallet {
         rest.ok_or_else(|| "not enough".to_owned())
     }
 
+    pub(super) fn checked_debit(
+        &mut self,
+        cents: u64,
+    ) -> Result<Result<u64, String>, HandlerError> {
+        Ok(self.debit(cents))
+    }
+
     pub(super) async fn flawed(
         &mut self,
         reply: ReplyPort<Result<String, HandlerError>>,

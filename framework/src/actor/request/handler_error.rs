@@ -160,26 +160,6 @@ impl fmt::Display for HandlerError {
     }
 }
 
-/// The information that the framework keeps about a method's `Err`, whatever its type.
-#[derive(Clone)]
-pub(crate) struct MethodError {
-    /// The text that an exit reason or the reply to another node may quote.
-    pub(crate) text: String,
-    /// Whether the status tells a client to try again.
-    pub(crate) asks_for_retry: bool,
-}
-
-impl MethodError {
-    #[cold]
-    pub(crate) fn of(error: &dyn Any) -> Self {
-        let status = error.downcast_ref().map(HandlerError::status);
-        Self {
-            text: known_text(error).unwrap_or_else(|| NOT_SHOWN.to_owned()),
-            asks_for_retry: matches!(status, Some(429 | 503)),
-        }
-    }
-}
-
 /// Returns the text of a method's error, if its type is one whose text may leave the node.
 pub(crate) fn known_text(error: &dyn Any) -> Option<String> {
     fn text<E: fmt::Display + 'static>(error: &dyn Any) -> Option<String> {

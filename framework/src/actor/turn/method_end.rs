@@ -1,67 +1,50 @@
 //! The functions that generated code calls to report how a method has ended.
 //!
-//! The compiler chooses among them by the method's reply type. Inherent methods of [`ReplyPort`]
-//! exist for a `Result` and for [`Events`], and take precedence. Any other reply type gets the
-//! methods of the trait [`PlainReply`].
+//! The compiler chooses `__finish` by the method's reply type. The inherent method of a port for
+//! [`Events`] takes precedence over that of the trait [`PlainReply`].
 
-use std::any::Any;
 use std::sync::Weak;
 
 use tokio::time::Instant;
 
 use super::error_text::{ErrorFormats, log_text};
 use super::record::PortAnswer;
+use super::reply_error::{ErrorFinder, MethodError, ReplyError};
 use super::verdict::{Continuation, MethodResult};
 use super::{ActorEnd, DeliveryKind, TurnAnswer, TurnFacts, sends};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::durable::{Events, autosave, reset_field};
-use crate::actor::request::handler_error::MethodError;
 use crate::actor::request::reply::{Port, ReplyPort};
+use crate::actor::upgrade::warn_of_nested_error;
 
 /// The start of the text with which a subscription is refused if its method has ended the actor.
 pub(crate) const METHOD_ENDED: &str = "its method ";
 
-/// The port of a reply that cannot be an error. `is_mut` says that the method takes `&mut self`.
+/// The port of any reply but [`Events`].
 pub trait PlainReply<T> {
-    /// Sends the value that a method has returned.
-    fn __finish<A: Actor>(self, actor: &mut A, cx: &mut Context<A>, is_mut: bool, reply: T);
-
-    /// Ends an inline call, which has no port.
-    #[inline]
-    fn __finish_inline<A: Actor>(_: &mut A, _: &mut Context<A>, _is_mut: bool, _reply: &T) {}
-
-    /// Prepares the port for a method that takes it as an argument, so that its answer is observed.
-    /// [`end_port_method`] must be called after the method.
-    #[must_use]
-    fn __watched<A: Actor>(self, cx: &mut Context<A>) -> Self;
+    /// Sends the value that a method has returned. `is_mut` says that the method takes `&mut self`.
+    fn __finish<A: Actor>(
+        self,
+        actor: &mut A,
+        cx: &mut Context<A>,
+        is_mut: bool,
+        reply: T,
+        find_error: ErrorFinder<T>,
+    );
 }
 
 impl<T: Send + 'static> PlainReply<T> for ReplyPort<T> {
     #[inline]
-    fn __finish<A: Actor>(self, actor: &mut A, cx: &mut Context<A>, is_mut: bool, reply: T) {
-        self.send_own(reply);
-        if A::IS_AUTOSAVED {
-            autosave::settle(actor, cx, is_mut);
-        }
-    }
-
-    #[inline]
-    fn __watched<A: Actor>(self, cx: &mut Context<A>) -> Self {
-        watched(self, &mut cx.any(), |_| None)
-    }
-}
-
-#[doc(hidden)]
-impl<U: Send + 'static, E: Send + 'static> ReplyPort<Result<U, E>> {
-    pub fn __finish<A: Actor>(
+    fn __finish<A: Actor>(
         mut self,
         actor: &mut A,
         cx: &mut Context<A>,
         is_mut: bool,
-        reply: Result<U, E>,
+        reply: T,
+        find_error: ErrorFinder<T>,
     ) {
-        if let Err(error) = &reply {
+        if let Some(error) = find_error(&reply) {
             end_with_error(actor, cx, (is_mut, self.is_call()), error);
             if A::HAS_PIPELINED {
                 self.expect_error();
@@ -71,25 +54,6 @@ impl<U: Send + 'static, E: Send + 'static> ReplyPort<Result<U, E>> {
         if A::IS_AUTOSAVED {
             autosave::settle(actor, cx, is_mut);
         }
-    }
-
-    #[inline]
-    pub fn __finish_inline<A: Actor>(
-        actor: &mut A,
-        cx: &mut Context<A>,
-        is_mut: bool,
-        reply: &Result<U, E>,
-    ) {
-        if const { A::SAVED_FIELD.is_some() }
-            && let Err(error) = reply
-        {
-            end_with_error(actor, cx, (is_mut, true), error);
-        }
-    }
-
-    #[inline]
-    pub fn __watched<A: Actor>(self, cx: &mut Context<A>) -> Self {
-        watched(self, &mut cx.any(), |it| Some(it.as_ref().err()?))
     }
 }
 
@@ -101,12 +65,46 @@ impl<T> ReplyPort<Events<T>> {
         cx: &mut Context<A>,
         is_mut: bool,
         reply: Events<T>,
+        _: ErrorFinder<Events<T>>,
     ) {
         self.send_own(refusal_of_subscriber(&cx.any()).map_or(reply, Events::refused));
         if A::IS_AUTOSAVED {
             autosave::settle(actor, cx, is_mut);
         }
     }
+}
+
+/// Ends an inline call, which has no port.
+#[inline]
+pub fn end_inline_method<A: Actor, T>(
+    actor: &mut A,
+    cx: &mut Context<A>,
+    is_mut: bool,
+    reply: &T,
+    find_error: ErrorFinder<T>,
+) {
+    if const { A::SAVED_FIELD.is_some() }
+        && let Some(error) = find_error(reply)
+    {
+        end_with_error(actor, cx, (is_mut, true), error);
+    }
+}
+
+/// Prepares the port for a method that takes it as an argument, so that its answer is observed.
+/// [`end_port_method`] must be called after the method.
+#[inline]
+#[must_use]
+pub fn watch_port<A: Actor, T: Send + 'static>(
+    mut port: ReplyPort<T>,
+    cx: &mut Context<A>,
+    find_error: ErrorFinder<T>,
+) -> ReplyPort<T> {
+    if let Some(answer) = cx.any().expect_answer(port.deadline()) {
+        port.watch(Box::new(move |reply| {
+            note_answer(&answer, find_error(reply))
+        }));
+    }
+    port
 }
 
 /// Ends the turn of a method that has taken its reply port as an argument.
@@ -124,7 +122,7 @@ fn end_with_error<A: Actor>(
     actor: &mut A,
     cx: &mut Context<A>,
     (is_mut, is_call): (bool, bool),
-    error: &dyn Any,
+    error: ReplyError<'_>,
 ) {
     if cx
         .any()
@@ -134,20 +132,8 @@ fn end_with_error<A: Actor>(
     }
 }
 
-#[inline]
-fn watched<T: Send + 'static>(
-    mut port: ReplyPort<T>,
-    cx: &mut AnyContext<'_>,
-    error_of: fn(&T) -> Option<&dyn Any>,
-) -> ReplyPort<T> {
-    if let Some(answer) = cx.expect_answer(port.deadline()) {
-        port.watch(Box::new(move |reply| note_answer(&answer, error_of(reply))));
-    }
-    port
-}
-
 /// Notes the answer that a port gets. Returns true if it is an error and its method still runs.
-fn note_answer(answer: &Weak<PortAnswer>, error: Option<&dyn Any>) -> bool {
+fn note_answer(answer: &Weak<PortAnswer>, error: Option<ReplyError<'_>>) -> bool {
     let answer = answer.upgrade();
     if answer.is_some() {
         // The method answers its own caller, which must not count as having sent a message.
@@ -184,12 +170,12 @@ impl AnyContext<'_> {
         &mut self,
         is_mut: bool,
         is_call: bool,
-        error: &dyn Any,
+        error: ReplyError<'_>,
         formats: ErrorFormats,
     ) -> bool {
         let Some(turn) = self.turn() else {
             if !is_call {
-                self.warn_of_lost_error(&|| Some(log_text(error, formats)));
+                self.warn_of_lost_error(&|| Some(log_text(error.value, formats)));
             }
             return false;
         };
@@ -198,12 +184,16 @@ impl AnyContext<'_> {
         }
         // The error of a call goes to its caller, and is not worth formatting.
         let is_logged = !matches!(turn.facts.delivery, DeliveryKind::Call | DeliveryKind::Once);
-        turn.error.get_or_insert_default().logged = is_logged.then(|| log_text(error, formats));
+        turn.error.get_or_insert_default().logged =
+            is_logged.then(|| log_text(error.value, formats));
         self.note_result(MethodResult::Error, is_mut, MethodError::of(error))
     }
 
     fn note_result(&mut self, result: MethodResult, is_mut: bool, error: MethodError) -> bool {
         let end = self.exit().map(ActorEnd::of);
+        if error.is_nested {
+            warn_of_nested_error(self);
+        }
         if let Some(autosave) = self.autosave() {
             autosave.has_error = true;
         }

@@ -18,14 +18,16 @@ mod exit;
 mod method_end;
 mod record;
 mod repetitions;
+mod reply_error;
 pub(crate) mod sends;
 mod verdict;
 
 pub use self::exit::LAST_WRITE_FAILED;
 pub(crate) use self::method_end::METHOD_ENDED;
-pub use self::method_end::{PlainReply, end_port_method};
+pub use self::method_end::{PlainReply, end_inline_method, end_port_method, watch_port};
 pub(crate) use self::record::TurnRecord;
 pub(crate) use self::repetitions::Repetitions;
+pub use self::reply_error::{ErrorFinder, HasErrorFinder, ReplyType, no_error};
 pub(crate) use self::verdict::{
     ActorEnd, DeliveryKind, FieldForm, LastSave, LastWrite, TurnAnswer, TurnFacts,
 };

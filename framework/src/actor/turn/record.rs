@@ -12,11 +12,11 @@ use std::sync::{Arc, OnceLock};
 
 use tokio::time::Instant;
 
+use super::reply_error::MethodError;
 use super::verdict::{Continuation, MethodResult, SaveFault, TurnVerdict};
 use super::{ActorEnd, DeliveryKind, FieldForm, LastSave, TurnFacts};
 use crate::actor::context::AnyContext;
 use crate::actor::durable::log_not_saved;
-use crate::actor::request::handler_error::MethodError;
 use crate::storage::SaveError;
 
 /// The answer that a reply port has got: `Some` for an `Err`, and `None` for any other reply.

@@ -118,8 +118,11 @@ fn dispatch(actor: &Actor) -> TokenStream {
 /// `Result`, so every return type counts unless it is a plain type such as a number or a string.
 fn error_formats(actor: &Actor) -> Option<TokenStream> {
     let may_fail = |message: &&Message| !types::is_plain(&message.output);
-    let formats = actor.messages.iter().filter(may_fail).map(|message| {
-        let (cfgs, reply) = (cfgs(message), &message.output);
+    let results = actor.messages.iter().filter(may_fail).flat_map(|message| {
+        let nested = std::iter::successors(Some(&message.output), |it| types::inner_result(it));
+        nested.map(move |reply| (cfgs(message), reply))
+    });
+    let formats = results.map(|(cfgs, reply)| {
         let probe = quote!(<::quorate::__private::ReplyProbe<#reply>>);
         quote! {
             #cfgs
@@ -135,6 +138,15 @@ fn error_formats(actor: &Actor) -> Option<TokenStream> {
             };
         }
     })
+}
+
+/// Generates the function that finds the `Err` in a reply of the method.
+pub(super) fn error_finder(message: &Message) -> TokenStream {
+    let reply = message.reply();
+    if types::is_plain(reply) {
+        return quote!(::quorate::__private::no_error);
+    }
+    quote!((&&&&&::quorate::__private::ReplyType::<#reply>(::core::marker::PhantomData)).__error_finder())
 }
 
 /// Generates `RENAMED`, if any method has `#[was]`.
@@ -192,17 +204,17 @@ fn dispatch_arm(actor: &Actor, message: &Message) -> TokenStream {
     let (variant, is_mut) = (&message.variant, message.is_mut());
     let pattern = tuple(actor, &values(message));
     let wait = message.input.sig.asyncness.map(|_| quote!(.await));
-    let call = call(actor, message, &quote!(self));
+    let (call, find_error) = (call(actor, message, &quote!(self)), error_finder(message));
     let answer = if message.port().is_some() {
         quote! {
-            let __port = __port.__watched(__cx);
+            let __port = ::quorate::__private::watch_port(__port, __cx, #find_error);
             #call #wait;
             ::quorate::__private::end_port_method(self, __cx, #is_mut);
         }
     } else {
         quote! {
             let __reply = #call #wait;
-            __port.__finish(self, __cx, #is_mut, __reply);
+            __port.__finish(self, __cx, #is_mut, __reply, #find_error);
         }
     };
     let answer = if is_async(message) {

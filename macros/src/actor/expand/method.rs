@@ -9,7 +9,7 @@ use syn::{Token, Type};
 
 use super::super::encoding;
 use super::super::model::{Actor, Message, ParamKind};
-use super::actor::{call, is_async};
+use super::actor::{call, error_finder, is_async};
 use super::generics::{applied, declared, envelope_type, marker_variant, method_type};
 use super::{cfgs, envelope_ident, held_type, method_ident, tuple, tuple_type, values, where_send};
 use crate::comment;
@@ -149,6 +149,7 @@ fn inline_call(actor: &Actor, message: &Message) -> TokenStream {
     }
     let (ty, reply, pattern) = (&actor.ty, message.reply(), tuple(actor, &values(message)));
     let (call, is_mut) = (call(actor, message, &quote!(__actor)), message.is_mut());
+    let find_error = error_finder(message);
     quote! {
         const RUNS_NOW: bool = true;
 
@@ -156,7 +157,7 @@ fn inline_call(actor: &Actor, message: &Message) -> TokenStream {
         fn run(self, __actor: &mut #ty, __cx: &mut ::quorate::Context<#ty>) -> ::core::result::Result<#reply, Self> {
             let #pattern = self.args;
             let __reply = #call;
-            <::quorate::ReplyPort<#reply>>::__finish_inline(__actor, __cx, #is_mut, &__reply);
+            ::quorate::__private::end_inline_method(__actor, __cx, #is_mut, &__reply, #find_error);
             ::core::result::Result::Ok(__reply)
         }
     }

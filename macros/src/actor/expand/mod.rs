@@ -53,7 +53,7 @@ pub(crate) fn expand(actor: &Actor) -> TokenStream {
         #(#cfgs)*
         #allow_lints
         const _: () = {
-            use ::quorate::__private::PlainReply as _;
+            use ::quorate::__private::{HasErrorFinder as _, PlainReply as _};
             impl #generics ::quorate::__private::ActorMovesBetweenThreads<'_> for #ty #bounds {}
             #stand_ins
             #envelope

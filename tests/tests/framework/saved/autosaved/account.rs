@@ -49,6 +49,7 @@ impl Witness {
     }
 }
 
+pub(super) type Verdict = Result<Result<(), u8>, u8>;
 pub(super) type Notes = Vec<(u8, String)>;
 
 #[actor]
@@ -110,6 +111,23 @@ impl Account {
             }
         }
         Ok(self.cents)
+    }
+
+    /// Adds cents, and refuses by an `Err` within so many `Ok`s.
+    pub fn refuse(&mut self, oks: u8) -> Result<Result<Verdict, u8>, u8> {
+        self.cents += 1;
+        match oks {
+            0 => Err(0),
+            1 => Ok(Err(1)),
+            2 => Ok(Ok(Err(2))),
+            3 => Ok(Ok(Ok(Err(3)))),
+            _ => Ok(Ok(Ok(Ok(())))),
+        }
+    }
+
+    pub fn refuse_by_port(&mut self, reply: ReplyPort<Verdict>) {
+        self.cents += 1;
+        reply.send(Ok(Err(1)));
     }
 
     pub fn cents(&self) -> u64 {

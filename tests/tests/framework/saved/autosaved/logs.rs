@@ -58,3 +58,25 @@ fn a_panic_is_not_blamed_on_the_store() {
     );
     assert!(!lines.iter().any(|it| it.contains("store")), "{lines:#?}");
 }
+
+#[test]
+fn an_err_within_an_ok_undoes_its_turn_and_is_logged_once_for_each_method() {
+    if run_alone(an_err_within_an_ok_undoes_its_turn_and_is_logged_once_for_each_method) {
+        return;
+    }
+    let lines = log_of(async {
+        let bank = Bank::open().await;
+        assert_eq!(bank.account.refuse(1).await, Ok(Ok(Err(1))));
+        assert_eq!(bank.account.refuse_by_port().await, Ok(Ok(Err(1))));
+        for oks in 0..=4 {
+            assert_eq!(bank.account.cents().await, Ok(0), "before {oks}");
+            let _verdict = bank.account.refuse(oks).await.unwrap();
+        }
+        assert_eq!(bank.account.cents().await, Ok(1));
+    });
+    let nested = Vec::from_iter(lines.iter().filter(|it| it.contains("within an `Ok`")));
+    assert!(
+        matches!(nested[..], [_, second] if second.contains("refuse_by_port")),
+        "{lines:#?}"
+    );
+}
