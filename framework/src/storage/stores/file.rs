@@ -27,8 +27,8 @@ use crate::storage::{SaveError, StoredState};
 /// Once the actor's [tables](crate::Table) or [idempotency keys](crate::Request::once) exceed 4
 /// KiB, they are stored in a folder beside the file, with `.rows` at the end of its name. Copy,
 /// move and restore the file and the folder only together, and while the actor does not run. If the
-/// file is missing, starting the actor deletes the folder. If the file is older than the folder,
-/// the start fails. A store reads each file of the folder once, at its first use, to check it.
+/// file is missing beside the folder, or is older than the folder, the start fails and changes
+/// nothing. A store reads each file of the folder once, at its first use, to check it.
 ///
 /// All files have checksums. An actor whose state file is damaged does not start, and a read of
 /// damaged entries fails.
@@ -54,7 +54,8 @@ struct FileRows(Arc<StateFile>);
 
 impl FileStore {
     /// Uses the file at `path`, which need not exist. Its directory must. While a state is saved,
-    /// there is a second file with `.new` at the end of its name.
+    /// there is a second file with `.new` at the end of its name, and while it is deleted, one with
+    /// `.deleted`.
     pub fn new(path: impl Into<PathBuf>) -> Self {
         Self(Arc::new(StateFile {
             path: path.into(),
@@ -75,6 +76,9 @@ impl StateStore for FileStore {
             // newer than the state could be listed, and be wrongly deleted as unused.
             let found = file.find_spaces();
             let mut state = read_file(&file.path)?;
+            if state.is_none() {
+                file.check_is_unused(&found)?;
+            }
             let named = state
                 .as_ref()
                 .map(StoredState::row_spaces)
@@ -111,7 +115,10 @@ impl StateStore for FileStore {
             if let Some(state) = &mut state {
                 save_number::add(state, next);
             }
-            write_file(&file.path, state.as_ref())?;
+            match &state {
+                Some(state) => write_file(&file.path, state)?,
+                None => file.delete()?,
+            }
             file.confirmed.store(next, Ordering::Relaxed);
             file.clean(state.as_ref(), number);
             Ok(())
@@ -199,6 +206,38 @@ impl StateFile {
         with_suffix(&self.path, ".rows")
     }
 
+    /// Returns the name that the file has from its deletion until its rows are deleted too.
+    fn deleted_path(&self) -> PathBuf {
+        with_suffix(&self.path, ".deleted")
+    }
+
+    /// Deletes the state. The file is only renamed, so that a load after a crash can tell rows that
+    /// await their deletion from rows whose file is lost.
+    fn delete(&self) -> io::Result<()> {
+        match std::fs::rename(&self.path, self.deleted_path()) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => sync_directory_of(&self.path),
+        }
+    }
+
+    /// Fails if these spaces have rows although the file is missing and was not deleted. A crash
+    /// before the first save leaves only empty spaces, because rows follow a confirmed state.
+    fn check_is_unused(&self, spaces: &[SpaceId]) -> io::Result<()> {
+        if spaces.is_empty() || self.deleted_path().try_exists()? {
+            return Ok(());
+        }
+        let mut folder = self.folder()?;
+        if spaces.iter().all(|it| folder.is_empty(*it)) {
+            return Ok(());
+        }
+        Err(io::Error::other(format!(
+            "the file {} is missing, but {} has its tables; nothing was changed; put the file \
+             back, or delete that folder to begin anew",
+            self.path.display(),
+            self.rows_path().display()
+        )))
+    }
+
     /// Fails if the state with this save number is older than the rows of its spaces. A state from
     /// an earlier release has no number, and is accepted.
     fn check_age(&self, number: Option<u64>, named: &[RowSpace]) -> io::Result<()> {
@@ -237,6 +276,9 @@ impl StateFile {
                 }
             }
         }
+        if state.is_some() || self.spaces.lock().is_empty() {
+            drop(remove_file(&self.deleted_path()));
+        }
     }
 }
 
@@ -273,18 +315,14 @@ fn read_file(path: &Path) -> io::Result<Option<StoredState>> {
     })
 }
 
-/// Replaces the file as a whole, or removes it. On Unix, the change is on disk afterwards.
-fn write_file(path: &Path, state: Option<&StoredState>) -> io::Result<()> {
-    if let Some(state) = state {
-        let new = with_suffix(path, ".new");
-        let mut file = private_file().truncate(true).open(&new)?;
-        io::Write::write_all(&mut file, &checksum::encode(state))?;
-        file.sync_all()?;
-        drop(file);
-        std::fs::rename(&new, path)?;
-    } else {
-        remove_file(path)?;
-    }
+/// Replaces the file as a whole. On Unix, the change is on disk afterwards.
+fn write_file(path: &Path, state: &StoredState) -> io::Result<()> {
+    let new = with_suffix(path, ".new");
+    let mut file = private_file().truncate(true).open(&new)?;
+    io::Write::write_all(&mut file, &checksum::encode(state))?;
+    file.sync_all()?;
+    drop(file);
+    std::fs::rename(&new, path)?;
     sync_directory_of(path)
 }
 

@@ -102,6 +102,12 @@ impl RowFolder {
         self.with_file(space, |file| work(&file.rows()?))
     }
 
+    /// Returns whether a space certainly has no row. An unreadable file may have some.
+    pub(super) fn is_empty(&mut self, space: SpaceId) -> bool {
+        matches!(self.path_of(space).try_exists(), Ok(false))
+            || self.read(space, SpaceRows::is_empty).unwrap_or(false)
+    }
+
     /// Runs `work` on the file of a space. A failure closes the file, because redb refuses all
     /// further work after an error of the disk. redb may also panic on a damaged file.
     pub(super) fn with_file<T>(

@@ -139,9 +139,33 @@ async fn t8_a_load_deletes_the_files_that_a_crash_has_left_unless_the_state_is_d
         home.store().load().await.unwrap();
         assert!(file.exists(), "{at}");
     }
-    fs::remove_file(home.state_file()).unwrap();
-    home.store().load().await.unwrap();
+    // A crash has interrupted the deletion of the state.
+    fs::rename(home.state_file(), home.0.path().join("shelf.deleted")).unwrap();
+    assert_eq!(home.store().load().await, Ok(None));
     assert_eq!(home.0.path().read_dir().unwrap().count(), 0);
+}
+
+#[tokio::test]
+async fn a_start_without_the_state_file_fails_and_keeps_the_tables() {
+    let (home, _) = Home::filled().await;
+    let away = home.0.path().join("away");
+    fs::rename(home.state_file(), &away).unwrap();
+    let refusal = home.store().load().await.unwrap_err().to_string();
+    assert!(refusal.contains("put the file back"), "{refusal}");
+
+    fs::rename(away, home.state_file()).unwrap();
+    let shelf = open(&home.store()).await;
+    let books = shelf.all().timeout(PATIENCE).await.unwrap().unwrap();
+    assert_eq!(books.len(), 20);
+}
+
+#[tokio::test]
+async fn a_crash_before_the_first_save_does_not_keep_the_actor_from_starting() {
+    let (home, id) = (Home::new(), SpaceId(1));
+    let rows = home.store().rows().unwrap();
+    rows.create(RowSpace { id, end: None }).await.unwrap();
+    assert_eq!(home.store().load().await, Ok(None));
+    assert!(home.row_files().is_empty());
 }
 
 #[tokio::test]
