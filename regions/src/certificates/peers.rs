@@ -142,13 +142,14 @@ impl Peers {
         let first = names.first().map_or(ANONYMOUS, String::as_str).to_owned();
         let (name, grant) = match (self.issued(peer), file) {
             (Some(issued), _) => issued,
-            (None, Some(file)) if !self.is_of_node(peer) => match file.grant_of(names) {
+            // The peer could join as a node anyway, so it gets all rights.
+            (None, _) if self.is_of_node(peer) => {
+                (first, Some(RoleGrant::of(AccessRole::Operator)))
+            }
+            (None, file) => match file.as_ref().and_then(|it| it.grant_of(names)) {
                 Some((name, grant)) => (name.clone(), Some(grant)),
                 None => (first, None),
             },
-            // The peer has a node's certificate, or no access file assigns roles. It could join as
-            // a node anyway, so it gets all rights.
-            (None, _) => (first, Some(RoleGrant::of(AccessRole::Operator))),
         };
         if self.access.serves_only_nodes() && !self.is_of_node(peer) {
             // The credential may be valid, so this text must not begin with `REFUSED_CREDENTIAL`:
@@ -167,6 +168,9 @@ impl Peers {
                 && credential::has_only_unreadable_names(&peer.certificate, names) =>
             {
                 Err("is limited to names that are too long for a certificate")
+            }
+            None if self.proof == Proof::Authority => {
+                Err("has no role in this cluster; list it in [certificates] of the access file")
             }
             grant => grant.ok_or("has no role in this cluster"),
         };

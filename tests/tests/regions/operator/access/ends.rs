@@ -204,20 +204,28 @@ async fn the_access_file_gives_the_certificates_of_an_authority_their_roles() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_an_access_file_each_certificate_keeps_all_rights() {
+async fn without_an_access_file_only_the_certificates_of_nodes_have_rights() {
     let authority = Authority::generate();
     let (site, (cert, key)) = (
         with_authority(&authority),
         authority.issue_until("other.test", 4000),
     );
     let _cluster = site.start().await;
+    let (exit, output) = site.run("", "forget purses ann --yes").await;
+    assert_eq!(exit, Exit::Well, "{output}");
+
     let (cert, key) = (
         site.write("other.pem", &cert),
         site.write("other.key", &key),
     );
     let site = site.with(|it| it.set("tls.cert", cert).set("tls.key", key));
-    let (exit, output) = site.run("", "forget purses ann --yes").await;
-    assert_eq!(exit, Exit::Well, "{output}");
+    for command in ["state purses ann", "forget purses ann --yes"] {
+        let (exit, output) = site.run("", command).await;
+        assert!(
+            exit != Exit::Well && output.contains("[certificates]"),
+            "{output}"
+        );
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
