@@ -7,6 +7,7 @@
 //! ```text
 //! HISTORY/segments/LEVEL-TIME-ID     a segment: the saves of a period
 //! HISTORY/bases/TICK-ID              a base: a full copy of a shard or a singleton
+//! HISTORY/keep                       the seconds for which the history is kept after its end
 //! erased/..                          an erased key; see `erasures`
 //! ```
 //! `LEVEL` is 0 for a new segment, and rises when segments are merged. `TIME` is the wall-clock
@@ -231,6 +232,11 @@ pub(super) async fn histories(store: &ArchiveStore) -> Result<Vec<String>, Archi
     // The root of a volume may have folders such as `lost+found`.
     folders.retain(|it| it.rsplit_once('-').is_some_and(|it| is_id(it.1)));
     Ok(folders)
+}
+
+/// Returns the name of the cluster whose history this is. A history is called `CLUSTER-ID`.
+pub(super) fn cluster_of(history: &str) -> &str {
+    history.rsplit_once('-').map_or(history, |it| it.0)
 }
 
 pub(super) async fn list_segments(

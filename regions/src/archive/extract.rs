@@ -139,6 +139,13 @@ pub(crate) async fn backup_of(
             "warning: that is an earlier moment, because {remark}"
         ));
     }
+    let archived = &sources[0].catalog.coverage.cluster.name;
+    if archived != config.cluster.name.as_str() {
+        printer.line(format_args!(
+            "warning: that moment is of the cluster {archived}, and not of {}",
+            config.cluster.name
+        ));
+    }
     if let Some(source) = sources.iter().find(|it| it.has_other_histories) {
         printer.line(format_args!(
             "it is of the history {}",

@@ -139,6 +139,16 @@ impl ArchiveStore {
         }
     }
 
+    /// Returns an object that [`put`](Self::put) has written, if it exists.
+    pub(in crate::archive) async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError> {
+        let read = async { self.objects.get(&Path::from(name)).await?.bytes().await };
+        match read.await {
+            Ok(bytes) => Ok(Some(bytes)),
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            Err(error) => Err(self.failure("read", &error)),
+        }
+    }
+
     /// Deletes an object. It is no error if another command has deleted it already.
     pub(in crate::archive) async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
         match self.objects.delete(&Path::from(name)).await {

@@ -6,12 +6,14 @@
 //! - `segments`: writes what has arrived, each second.
 //! - `bases`: copies each part once a day, and after a gap in its notes. `schedule` decides when.
 //! - `upkeep`: merges segments, and deletes what is older than `keep`.
+//! - `other_histories`: deletes the histories of earlier clusters.
 //!
 //! All lasting state is in the store, and each object is either complete or absent. So the command
 //! may be killed at any time, and several commands may run at once.
 
 mod bases;
 mod follow;
+mod other_histories;
 mod schedule;
 mod segments;
 mod start;
@@ -70,6 +72,8 @@ struct ArchiverState {
     newest: Option<Tick>,
     /// For each kind of work that fails, the time of its first failure and the last reason.
     failures: BTreeMap<String, (Instant, String)>,
+    /// The lines that the command prints once, each with whether it has done so.
+    announcements: BTreeMap<String, bool>,
     /// Whether the nodes that answer are those of another cluster.
     is_replaced: bool,
 }
@@ -134,6 +138,11 @@ async fn keep_history(
             printer.line(format_args!("{now} {subject} works again"));
         }
         shown = lines;
+        for (line, is_printed) in &mut archiver.state.lock().announcements {
+            if !std::mem::replace(is_printed, true) {
+                printer.line(format_args!("{now} {line}"));
+            }
+        }
     }
 }
 
@@ -147,6 +156,11 @@ impl Archiver {
             failures.insert(work.to_owned(), (since, why.to_string()));
         }
         outcome.ok()
+    }
+
+    /// Lets the command print a line, unless it has printed that line before.
+    fn announce(&self, line: String) {
+        self.state.lock().announcements.entry(line).or_default();
     }
 
     async fn tell_nodes(self: Arc<Self>) {

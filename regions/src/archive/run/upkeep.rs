@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Archiver;
 use crate::archive::ArchiveError;
-use crate::archive::catalog::{Catalog, SegmentName, histories, list_bases, list_segments};
+use crate::archive::catalog::{Catalog, SegmentName, list_bases, list_segments};
 use crate::archive::erasures::Erasures;
 use crate::journal::{Tick, TickSet};
 use crate::os::{random, wall_clock};
@@ -203,7 +203,8 @@ impl Archiver {
 
     /// Deletes the objects that no moment within `keep` needs. Returns whether there were any.
     async fn expire(&self) -> Result<bool, ArchiveError> {
-        let Some((horizon, first)) = self.first_needed() else {
+        self.store_keep().await?;
+        let Some((now, first)) = self.first_needed() else {
             return Ok(false);
         };
         let (store, listed) = (
@@ -233,7 +234,7 @@ impl Archiver {
                 store.delete(&name).await?;
             }
         }
-        if self.expire_other_histories(horizon).await? {
+        if self.expire_other_histories(now).await? {
             let oldest = rest.coverage.followed().first().unwrap_or(0).min(first);
             for (name, _) in Erasures::load(store)
                 .await?
@@ -247,7 +248,7 @@ impl Archiver {
         Ok(!old.is_empty())
     }
 
-    /// Returns the start of the period `keep`, and the first tick that the moments in that period
+    /// Returns the end of the period `keep`, and the first tick that the moments in that period
     /// need. The period counts back from the newest moment, or from now if that is earlier. So
     /// neither a long gap nor a clock that is ahead can make the command delete the whole archive.
     fn first_needed(&self) -> Option<(WallTime, Tick)> {
@@ -263,31 +264,7 @@ impl Archiver {
             coverage.bases_for(&part[0], oldest).next()
         });
         let first = bases.map(|(base, _)| base.began).min()?;
-        Some((horizon, first.min(since)))
-    }
-
-    /// Deletes the histories of other clusters that have ended before `horizon`. Returns whether
-    /// this cluster's history is the only one left.
-    async fn expire_other_histories(&self, horizon: WallTime) -> Result<bool, ArchiveError> {
-        let mut is_alone = true;
-        for history in histories(&self.store)
-            .await?
-            .iter()
-            .filter(|it| **it != self.history)
-        {
-            let segments = list_segments(&self.store, history).await?;
-            let bases = list_bases(&self.store, history).await?;
-            if segments.values().any(|it| it.time >= horizon)
-                || bases.values().any(|it| *it >= horizon.0)
-            {
-                is_alone = false;
-                continue;
-            }
-            for name in segments.keys().chain(bases.keys()) {
-                self.store.delete(name).await?;
-            }
-        }
-        Ok(is_alone)
+        Some((now, first.min(since)))
     }
 
     fn long_period(&self) -> Duration {

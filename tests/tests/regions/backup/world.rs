@@ -182,6 +182,18 @@ impl World {
         self.cluster.settle().await.unwrap();
     }
 
+    /// Runs a command that does not end by itself, and returns its output up to this time.
+    #[cfg(feature = "slow")]
+    pub(super) async fn run_for(&self, command: &str, time: Duration) -> String {
+        let config = self.node().config_file().to_str().unwrap();
+        let words = ["quorate", "--config", config].into_iter();
+        let (words, mut output) = (words.chain(command.split(' ')), Vec::new());
+        let running = Box::pin(cli::run(words.map(OsString::from), &mut output, false));
+        let ended = tokio::time::timeout(time, running).await;
+        assert!(ended.is_err(), "the command has ended: {ended:?}");
+        String::from_utf8(output).unwrap()
+    }
+
     /// Runs a command with the configuration of the first node.
     pub(super) async fn run(&self, command: &str) -> Printed {
         let config = self.node().config_file().to_str().unwrap();

@@ -4,7 +4,8 @@ use tests::simulate;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::super::cart::{add, only_till, till_and_carts};
-use super::{ArchiveFolder, SECOND};
+use super::super::world::World;
+use super::{ArchiveFolder, SECOND, mark};
 
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
@@ -54,4 +55,39 @@ fn readers_get_no_error_while_objects_are_merged_and_expire() {
         let first = world.history("carts ann").await.remove(0).unwrap();
         assert!(first.len() > 20, "nothing has expired: {first:?}");
     });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_history_expires_only_by_its_own_keep_and_under_its_own_name() {
+    for (keep, successor, is_deleted) in [
+        ("30d", "shop", false),
+        ("1m", "staging", false),
+        ("1m", "shop", true),
+    ] {
+        simulate(async || {
+            let archive = ArchiveFolder::new();
+            let file = |config, name: &str, keep: &str| {
+                let config = archive.add_to(config).set("cluster.name", name);
+                config.set("archive.keep", keep)
+            };
+            let world = World::start(&[("east", 1)], |it| file(it, "shop", keep), only_till).await;
+            world.archiving(add(&world.till(), 1)).await;
+            let ended = mark().await;
+
+            let world = world.successor(|it| file(it, successor, "1m"), only_till);
+            let world = world.await;
+            let printed = world.run_for("archive run", 400 * SECOND).await;
+            assert_eq!(
+                printed.contains("deleted the history shop-"),
+                is_deleted,
+                "{printed}"
+            );
+            let extract = format!("archive extract --at {ended} a.jsonl");
+            let extracted = world.run(&extract).await;
+            assert_eq!(extracted.is_err(), is_deleted, "{extracted:?}");
+            let names_it = extracted.is_ok_and(|it| it.contains("is of the cluster shop"));
+            assert_eq!(names_it, successor != "shop");
+        });
+    }
 }
