@@ -157,7 +157,7 @@ fn problem_details() -> Value {
     let text = |about| described(json!({ "type": "string" }), about);
     let handled = json!({ "type": "string", "enum": ["no", "maybe", "yes"] });
     json!({
-        "description": "Problem details by RFC 9457. After the status 429, 503 or 504, repeat the request with the same Idempotency-Key, unless `handled` is `yes`.",
+        "description": "Problem details by RFC 9457. After the status 429, 503 or 504, repeat the request with the same Idempotency-Key, unless `handled` is `yes`. Repeat it also after a 408, a 429 or any 5xx that lacks these details, because that answer is from a proxy.",
         "type": "object",
         "properties": {
             "title": text("The name of the status."),
