@@ -211,6 +211,19 @@ fn only_one_type_knows_of_poisoned_locks() {
     keeps(rule, &[("regions/src/x.rs", "use std::sync::PoisonError;")]);
 }
 
+/// In place of `#[autosaved]`, that attribute compiles and turns saving off.
+#[test]
+fn no_message_advises_the_attribute_for_saving_by_hand() {
+    let rule: Rule = |source| {
+        let is_code = source.is_published_code();
+        source.lines_with(|line| is_code && line.contains("#[saved(from"))
+    };
+    keeps(
+        rule,
+        &[("regions/src/x.rs", "\"add `#[saved(from = A)]`\"")],
+    );
+}
+
 #[test]
 fn every_queue_has_a_bound() {
     let rule: Rule = |source| {

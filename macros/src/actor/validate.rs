@@ -309,7 +309,7 @@ fn check_init(init: &Hook, actor: &Ident, problems: &mut Problems) {
         } else if param.saved_type().is_none() && !older.is_empty() {
             problems.at(
                 param.saved(),
-                "the field converts older states: write `from` in the `#[saved]` of the struct",
+                "the field converts older states: write `from` in the attribute of that field",
             );
         }
     }

@@ -133,7 +133,7 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
             "{actor} cannot start, because this node runs as many keyed actors as it may, and none can be evicted; raise node.actors_max, give the node more memory, or add nodes"
         ),
         ActorProblem::UnknownState => format!(
-            "{actor} cannot start, because no node's program reads the type of the saved data, which is kept; deploy a program with `#[saved(from = OldState)]`, or the one that saved it"
+            "{actor} cannot start, because no node's program reads the type of the saved data, which is kept; deploy the program that saved it, or add `from = OldState` to the attribute of the state"
         ),
         ActorProblem::SchemaMismatch => format!(
             "calls of `{name}::{key}`{others} fail with SchemaMismatch, because the caller's program has other types for the method; the log names the field; finish the upgrade, or roll it back"

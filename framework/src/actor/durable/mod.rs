@@ -215,8 +215,8 @@ pub(crate) fn decode<A: Stateful<S>, S: Storable>(
         )),
         Err(mismatch) => Err(ExitReason::error(format_args!(
             "its saved state has another structure ({:016x}) than the type that it is read as: \
-             {mismatch}; the saved state was not changed; run the program that saved it, or read its \
-             type by `#[saved(from = OldState)]`",
+             {mismatch}; the saved state was not changed; run the program that saved it, or keep its \
+             type and add `from = OldState` to the attribute of the state",
             saved.shape
         ))),
     }

@@ -194,7 +194,7 @@ struct Wording {
 const STATE: Wording = Wording {
     root: "",
     values: "saved states",
-    last_resort: "keep the old type and add `#[saved(from = OldState)]`",
+    last_resort: "keep the old type and add `from = OldState` to the attribute of the state",
     wider: "is wider, so there is no way back: older versions refuse all new",
 };
 const TABLE: Wording = Wording {

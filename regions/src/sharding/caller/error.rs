@@ -12,7 +12,7 @@ const OLD_RELEASE: &str =
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ReadError {
-    /// The state has another type than the one asked for, and no `#[saved(from = ..)]` reads it.
+    /// The state has another type than the one asked for, and no `from` in its attribute reads it.
     UnknownType,
     /// The state has the right type and cannot be decoded, for this reason.
     Damaged(String),
@@ -30,7 +30,7 @@ impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownType => f.write_str(
-                "the saved state has another type than this program's; `#[saved(from = OldState)]` reads older types",
+                "the saved state has another type than this program's; to read an older type, add `from = OldState` to the attribute of the state",
             ),
             Self::Damaged(why) => write!(f, "the saved state is damaged: {}", PrivateText(why)),
             Self::OldRelease => f.write_str(OLD_RELEASE),

@@ -31,7 +31,7 @@ impl<A: Actor> KeyedActors<A> {
     /// actor runs or a reminder waits.
     ///
     /// The node that holds the key's shard answers. While the shard moves, this waits up to 30 s.
-    /// An older type is converted as for a start, by `#[saved(from = ..)]`.
+    /// An older type is converted as for a start, by `from` in the attribute of the state.
     ///
     /// # Errors
     ///

@@ -52,7 +52,7 @@ fn each_breaking_change_is_named_with_its_line_and_its_remedy() {
             "state shop::Desk, line 3",
             "`.visits`",
             "`Option`",
-            "#[saved(from",
+            "add `from = OldState` to the attribute",
         ],
     );
     let errors = change::<new::Desk, old::Desk>().errors;
