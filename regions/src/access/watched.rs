@@ -2,7 +2,7 @@
 //! it runs (Z5), and the revocations that it has learnt from other nodes (Z8).
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -278,7 +278,7 @@ impl AccessPaths {
             };
             Some((admin.token_file.clone()?, role))
         });
-        let file = config.access_file().map(Path::to_owned);
+        let file = config.cluster.access_file.clone();
         Self { file, own_token }
     }
 

@@ -182,8 +182,8 @@ impl From<&Status> for JsonStatus {
             node: member.node.to_string(),
             draining: member.draining,
             address: member.address.as_ref().map(ToString::to_string),
-            release: member.facts().and_then(|it| it.note.release()),
-            weight: member.facts().and_then(|it| it.weight),
+            release: member.note.release(),
+            weight: member.weight,
         });
         let singletons = status.singletons.iter().map(|singleton| JsonSingleton {
             name: singleton.resource.to_string(),

@@ -4,7 +4,6 @@
 use std::collections::VecDeque;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::path::PathBuf;
 use std::time::Duration;
 
 use axum::extract::{Request, State};
@@ -56,7 +55,6 @@ struct Tokens {
 /// The address, the certificate or the file with the token cannot be used.
 pub(crate) async fn serve(
     config: &AdminConfig,
-    tls: Option<&(PathBuf, PathBuf)>,
     access: WatchedAccess,
     node: AdminNode,
 ) -> io::Result<(SocketAddr, JoinSet<()>)> {
@@ -67,8 +65,10 @@ pub(crate) async fn serve(
         return Err(io::Error::new(io::ErrorKind::InvalidData, why));
     }
     let mut tasks = JoinSet::new();
-    let tls = match tls {
-        Some(paths) => Some(tls::watch(paths.clone(), access.clone(), &mut tasks).await?),
+    let tls = match config.tls_files() {
+        Some((cert, key)) => {
+            Some(tls::watch((cert.clone(), key.clone()), access.clone(), &mut tasks).await?)
+        }
         None => None,
     };
     let is_required = config.token_file.is_some() || access.file().is_some();

@@ -50,7 +50,8 @@ pub(super) async fn issue(config: &Config, it: IssueArguments) -> Result<String,
                 .to_owned(),
         );
     }
-    let text = (config.access_file()).and_then(|path| std::fs::read_to_string(path).ok());
+    let text =
+        (config.cluster.access_file.as_deref()).and_then(|path| std::fs::read_to_string(path).ok());
     let file = text.and_then(|text| AccessFile::parse(&text).ok());
     if file.is_some_and(|file| file.has_revoked(it.name.as_str())) {
         return Err(format!(

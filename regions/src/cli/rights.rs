@@ -14,7 +14,7 @@ use crate::terminal::Printer;
 ///
 /// The mistake in the file.
 pub(super) fn read_file(config: &Config) -> Result<io::Result<AccessFile>, String> {
-    let Some(path) = config.access_file() else {
+    let Some(path) = config.cluster.access_file.as_deref() else {
         return Ok(Ok(AccessFile::default()));
     };
     match std::fs::read_to_string(path).map(|it| AccessFile::parse(&it)) {
@@ -27,7 +27,7 @@ pub(super) fn read_file(config: &Config) -> Result<io::Result<AccessFile>, Strin
 pub(super) fn check(config: &Config, read: io::Result<AccessFile>, printer: &mut Printer<'_>) {
     let (mut rows, mut warnings) = (Vec::new(), Vec::new());
     let mut allow = |who: &str, role: &str| rows.push([who.to_owned(), role.to_owned()]);
-    let has_file = config.access_file().is_some();
+    let has_file = config.cluster.access_file.is_some();
     match config.tls {
         None => {
             allow("each process on a node's machine", "operator");
@@ -57,7 +57,7 @@ pub(super) fn check(config: &Config, read: io::Result<AccessFile>, printer: &mut
         check_http(config, admin, &mut allow, &mut warnings);
     }
     let mut file = AccessFile::default();
-    if let Some(path) = config.access_file() {
+    if let Some(path) = config.cluster.access_file.as_deref() {
         match read {
             Ok(found) => file = found,
             Err(error) => warnings.push(unchecked(path, &error)),
@@ -92,9 +92,8 @@ fn missing_files(config: &Config) -> impl Iterator<Item = String> {
         Some(TlsConfig::Files { ca, cert, key }) => vec![ca, cert, key],
     };
     paths.extend(
-        config
-            .admin_tls()
-            .into_iter()
+        (config.admin.iter())
+            .filter_map(AdminConfig::tls_files)
             .flat_map(|(cert, key)| [cert, key]),
     );
     (paths.into_iter()).filter_map(|it| Some(unchecked(it, &std::fs::File::open(it).err()?)))
@@ -120,10 +119,10 @@ fn check_http(
             if admin.write { "operator" } else { READ_ONLY },
         );
         warnings.push("the token of admin.token_file has no name in the audit log; give each user a token in cluster.access_file instead".to_owned());
-    } else if config.access_file().is_none() {
+    } else if config.cluster.access_file.is_none() {
         allow("each HTTP request from a node's machine", READ_ONLY);
     }
-    if !admin.listen.ip().to_canonical().is_loopback() && config.admin_tls().is_none() {
+    if !admin.listen.ip().to_canonical().is_loopback() && admin.tls_files().is_none() {
         warnings.push("HTTP tokens and answers cross the network unencrypted; set `cert` and `key` in [admin]".to_owned());
     }
 }

@@ -1,22 +1,24 @@
 //! The checked configuration: plain data that has passed every check.
 //!
-//! [`Config::load`](super::Config::load) creates it. Tests and embedding programs may build one by
-//! hand. That skips the checks between keys, but the types still check names and addresses.
+//! [`Config::load`](super::Config::load) creates it. A program that changes a field afterwards
+//! skips the checks between keys, but the types still check names and addresses.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::databases::{DatabaseSettings, StoresConfig};
 use super::read::Section;
 use super::schema::{
-    AdminConfig, ClusterConfig, FormationConfig, FormationKeys, NodeConfig, RegionConfig,
-    SingletonConfig, SingletonKeys, TimingKeys, Timings, TlsConfig,
+    AdminConfig, ArchiveConfig, ClusterConfig, FormationConfig, FormationKeys, NodeConfig,
+    PlaceRegions, RegionConfig, SingletonConfig, SingletonKeys, TimingKeys, Timings, TlsConfig,
 };
+use super::words::Failback;
 use crate::id::{ConfigVersion, RegionName, ResourceName};
 
 const DEFAULTS: &str = "the schema has a valid default for each key of this section";
 
-/// The checked content of `regions.toml` and the environment. [`Config::stores`] has `[postgres]`.
-#[derive(Clone, Debug, Eq)]
+/// The checked content of `regions.toml` and the environment.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// `[cluster]`: the identity of the cluster.
     pub cluster: ClusterConfig,
@@ -35,13 +37,18 @@ pub struct Config {
     pub regions: BTreeMap<RegionName, RegionConfig>,
     /// `[singletons.NAME]`: settings of singletons. A singleton without a section has the defaults.
     pub singletons: BTreeMap<ResourceName, SingletonConfig>,
+    /// The names whose sections have no `home`.
+    pub(super) default_homes: BTreeSet<ResourceName>,
+    pub(super) stores: StoresConfig,
+    pub(super) databases: DatabaseSettings,
+    pub(super) archive: Option<ArchiveConfig>,
 }
 
 impl Config {
     /// Returns the region of this node.
     ///
-    /// Returns `None` only if the configuration was built by hand, and `node.region` is missing
-    /// from `regions`.
+    /// Returns `None` only if a program has set `node.region` to a region that is missing from
+    /// `regions`.
     pub fn own_region(&self) -> Option<&RegionConfig> {
         self.regions.get(&self.node.region)
     }
@@ -61,28 +68,45 @@ impl Config {
             .cloned()
             .unwrap_or_else(|| SingletonConfig::new(self.hosting_regions().cloned().collect()))
     }
+
+    /// Returns how long a preferred region must have been healthy before a singleton returns to it,
+    /// or `None` unless the singleton has `failback = "auto"`.
+    pub fn failback_after(&self, name: &str) -> Option<Duration> {
+        let section = self.singletons.get(name)?;
+        (section.failback == Failback::Auto).then_some(section.failback_after)
+    }
+
+    /// Returns whether a name has the default `home`, which changes when regions are added or
+    /// removed.
+    pub(crate) fn has_default_home(&self, name: &str) -> bool {
+        self.singletons.get(name).is_none_or(|it| {
+            // Even if the file has no `home`, a program may have changed the public field since.
+            self.default_homes.contains(name) && it.home.iter().eq(self.hosting_regions())
+        })
+    }
+
+    /// Returns the key `places` of a name, if it is set.
+    pub(crate) fn places(&self, name: &str) -> Option<&PlaceRegions> {
+        Some(&self.singletons.get(name)?.places).filter(|it| !it.is_empty())
+    }
+
+    /// Returns whether a name has keys outside of any place.
+    pub(crate) fn has_unplaced_keys(&self, name: &str) -> bool {
+        let section = self.singletons.get(name);
+        section.is_none_or(|it| it.places.is_empty() || it.unplaced)
+    }
+
+    /// Returns whether this node holds the leases of a name without running its actors (B11).
+    pub(crate) fn is_paused(&self, name: &str) -> bool {
+        self.node.paused.iter().any(|it| it == "*" || it == name)
+    }
 }
 
-impl PartialEq for Config {
-    fn eq(&self, other: &Self) -> bool {
-        (&self.cluster, &self.node) == (&other.cluster, &other.node)
-            && (&self.tls, &self.admin) == (&other.tls, &other.admin)
-            && (&self.timings, &self.formation) == (&other.timings, &other.formation)
-            && (&self.regions, &self.singletons) == (&other.regions, &other.singletons)
-            && self.stores() == other.stores()
-            && self.later().databases == other.later().databases
-            && self.archive() == other.archive()
-            && self.later().failback_after == other.later().failback_after
-            && self.later().places == other.later().places
-            && self.later().unplaced == other.later().unplaced
-            && self.later().allows_restore == other.later().allows_restore
-            && self.access_file() == other.access_file()
-            && self.admin_tls() == other.admin_tls()
-            && self.paused() == other.paused()
-            && self.retired() == other.retired()
-            && self.actors_max() == other.actors_max()
-            && self.keeps_records() == other.keeps_records()
-            && self.weight() == other.weight()
+impl AdminConfig {
+    /// Returns the files with the certificate and its key, if the node answers over TLS.
+    #[cfg(feature = "admin")]
+    pub(crate) fn tls_files(&self) -> Option<(&std::path::PathBuf, &std::path::PathBuf)> {
+        self.cert.as_ref().zip(self.key.as_ref())
     }
 }
 
@@ -116,17 +140,6 @@ impl Timings {
             .div_ceil(1_000_000);
         Duration::from_millis(u64::try_from(ms).unwrap_or(u64::MAX))
     }
-
-    /// Returns the default timings of the first release. They are used if the timings that a file
-    /// sets conflict with the present defaults, so that a file which was valid stays valid.
-    pub(super) fn of_first_release() -> Self {
-        Self {
-            heartbeat: Duration::from_millis(100),
-            election_min: Duration::from_millis(400),
-            election_max: Duration::from_millis(1200),
-            ..Self::default()
-        }
-    }
 }
 
 impl Default for Timings {
@@ -159,8 +172,6 @@ mod tests {
         let timings = Timings::default();
         assert_eq!(timings.lease_min(), Duration::from_secs(4));
         assert!(timings.lease >= timings.lease_min());
-        let first = Timings::of_first_release();
-        assert_eq!(first.lease_min(), Duration::from_millis(3886));
     }
 
     #[test]

@@ -15,6 +15,22 @@ use super::schema::{ArchiveConfig, PostgresConfig};
 use super::words::StoreKind;
 use crate::id::{DatabaseName, NameError, PlaceName, RegionName, ResourceName};
 
+/// The stores of keyed actors and cluster supervisors; see [the manual][postgres].
+///
+/// [postgres]: https://docs.rs/crate/quorate/latest/source/docs/operate/postgres.md
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StoresConfig {
+    /// `[postgres]`: a database for records.
+    pub postgres: Option<PostgresConfig>,
+    /// `store` in `[singletons.NAME]`, for the names that have this key.
+    ///
+    /// The first store that the regions agree on for a name stays in force until
+    /// `quorate move-records` changes it. A node whose file names a different store does not run
+    /// the name. Without the key, a node uses the agreed store, and a new name gets `"regions"`.
+    pub names: BTreeMap<ResourceName, StoreKind>,
+}
+
 /// The name of a store of records. Operators' commands use it, and so does the *marker* of a shard,
 /// the saved state that says where the shard's records are. The first two variants are encoded with
 /// the same bytes as the matching variants of [`StoreKind`].
@@ -32,13 +48,13 @@ pub(crate) enum StoreName {
 pub(crate) struct Confinement(pub(super) BTreeSet<RegionName>);
 
 /// `[postgres]` or `[databases.NAME]`.
-#[derive(Clone, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct DatabaseSection {
     pub(crate) connection: PostgresConfig,
     pub(crate) confinement: Confinement,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ConfinedPlace {
     pub(crate) place: PlaceName,
     pub(crate) confinement: Confinement,
@@ -47,7 +63,7 @@ pub(crate) struct ConfinedPlace {
 /// The confined places by their full names, such as `global/carts@eu` or `region:eu/carts`.
 pub(crate) type ConfinedNames = BTreeMap<String, ConfinedPlace>;
 
-#[derive(Clone, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct DatabaseSettings {
     pub(super) sections: BTreeMap<StoreName, DatabaseSection>,
     /// The key `databases` of each name, by place. A list under `None` applies to all places.
@@ -58,29 +74,39 @@ pub(super) struct DatabaseSettings {
 }
 
 impl Config {
+    /// Returns the section `[postgres]`, and the key `store` of each name.
+    pub fn stores(&self) -> &StoresConfig {
+        &self.stores
+    }
+
+    /// Returns the section `[archive]`.
+    pub fn archive(&self) -> Option<&ArchiveConfig> {
+        self.archive.as_ref()
+    }
+
     pub(crate) fn databases(&self) -> &BTreeMap<StoreName, DatabaseSection> {
-        &self.later().databases.sections
+        &self.databases.sections
     }
 
     /// Returns whether the section of a name has `store` or `databases`.
     pub(crate) fn names_store(&self, name: &str) -> bool {
-        self.stores().names.contains_key(name) || self.later().databases.lists.contains_key(name)
+        self.stores().names.contains_key(name) || self.databases.lists.contains_key(name)
     }
 
     /// Returns the stores that `databases` lists for a name in a place.
     pub(crate) fn listed_stores(&self, name: &str, place: Option<&PlaceName>) -> &[StoreName] {
-        let lists = self.later().databases.lists.get(name);
+        let lists = self.databases.lists.get(name);
         let list = lists.and_then(|it| it.get(&place.cloned()).or(it.get(&None)));
         list.map_or(&[], Vec::as_slice)
     }
 
     pub(crate) fn confined(&self) -> &ConfinedNames {
-        &self.later().databases.confined
+        &self.databases.confined
     }
 
     /// Returns all archives: `[archive]` with `None`, and each `[archives.PLACE]` with its place.
     pub(crate) fn archives(&self) -> impl Iterator<Item = (Option<&PlaceName>, &ArchiveConfig)> {
-        let placed = self.later().databases.archives.iter();
+        let placed = self.databases.archives.iter();
         let placed = placed.map(|(place, it)| (Some(place), it));
         self.archive()
             .map(|it| (None, it))

@@ -2,8 +2,8 @@
 //! *row* declares one key of the configuration; `schema.rs` explains its syntax.
 
 /// Defines two structs for a section: the public struct with the values, and a struct of [`keys`]
-/// whose method `read` builds the public one. The rows after `also` are valid keys of the section
-/// that have no field in the public struct.
+/// whose method `read` builds the public one. The rows after `also` are keys about stores, which `check`
+/// collects from all sections in the `Config` itself.
 macro_rules! section {
     (
         $(#[$doc:meta])*
@@ -14,6 +14,7 @@ macro_rules! section {
     ) => {
         $(#[$doc])*
         #[derive(Clone, Debug, PartialEq, Eq)]
+        #[non_exhaustive]
         pub struct $type {
             $($(#[$key_doc])* #[doc = ""] #[doc = key_doc!($row)] pub $name: $value,)*
         }

@@ -48,8 +48,8 @@
 //! - `raw` parses the text into a tree whose values have positions, and `env` applies the
 //!   environment variables to that tree.
 //! - `key` and `read` find each key in the tree, and `values` converts its value.
-//! - `check` has the rules that involve several keys. It returns the `Config` of `checked`, to
-//!   which `stores` and `databases` add further settings.
+//! - `check` has the rules that involve several keys. It returns the `Config` of `checked`, whose
+//!   settings of stores are in `databases`.
 //! - `section` encodes the settings of a region for other nodes, and `digest` hashes the settings
 //!   that must be the same on all nodes.
 //! - `builder` sets the keys from Rust, and `survival` checks the key `cluster.survive`.
@@ -76,7 +76,6 @@ mod raw;
 mod read;
 mod schema;
 mod section;
-mod stores;
 mod survival;
 mod values;
 mod words;
@@ -88,6 +87,7 @@ pub use self::builder::{ConfigBuilder, Setting};
 pub use self::checked::Config;
 #[cfg(feature = "admin")]
 pub(crate) use self::databases::ConfinedNames;
+pub use self::databases::StoresConfig;
 pub(crate) use self::databases::{Confinement, StoreName};
 pub(crate) use self::digest::COMMON_SECTIONS;
 pub use self::host_port::HostPort;
@@ -103,7 +103,6 @@ pub use self::schema::{
 pub(crate) use self::section::RegionSection;
 #[cfg(test)]
 pub(crate) use self::section::StoredMethod;
-pub use self::stores::StoresConfig;
 pub use self::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 pub use crate::id::{
     ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName, SingletonScope,

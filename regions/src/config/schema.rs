@@ -10,10 +10,8 @@
 //! | `required`, `optional`, `default VALUE` or `derived` | a key that is not set is a problem, is empty, has this value, or follows from other keys |
 //! | `example VALUE` | the correction for a wrong value, if that is not the default |
 //! | `missing LINE` | the correction for a missing key, if that is not `name = example` |
-//!
-//! Nodes compare digests of their [`Timings`] and of each [`SingletonConfig`]. Renaming or
-//! reordering the rows of these two sections changes those digests.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -24,14 +22,16 @@ use super::key::Key;
 use super::macros::{key, key_doc, keys, methods, section};
 use super::raw::Value;
 use super::read::{Field, Section};
-use super::stores::PlaceRegions;
 use super::values::{
     boolean, count, dns_name, dns_patterns, duration, epoch, failback, goal, group, host_port,
     host_ports, integer, listener, name, name_patterns, names, node_names, overrun, path, places,
     scope, socket_addrs, store, text, voters, word,
 };
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
-use crate::id::{ClusterName, Epoch, NodeName, RaftGroupId, RegionName, SingletonScope};
+use crate::id::{ClusterName, Epoch, NodeName, PlaceName, RaftGroupId, RegionName, SingletonScope};
+
+/// The regions of each place of one name, in order of preference.
+pub(super) type PlaceRegions = BTreeMap<PlaceName, Vec<RegionName>>;
 
 /// Keys at the top of the file.
 pub(super) const ROOT: &[&str] = &[
@@ -62,12 +62,6 @@ pub(super) const SECTIONS: [(&str, &[&str]); 8] = [
 
 section! {
     /// `[cluster]`.
-    ///
-    /// These keys have no field:
-    ///
-    /// - With `allow_restore = false`, the node refuses `quorate restore`.
-    /// - `access_file` names a file with the roles of certificates and tokens, and with the revoked
-    ///   credentials. It is read again when it changes.
     pub struct ClusterConfig from ClusterKeys in "[cluster]" {
         /// The name of the cluster. Nodes of clusters with other names are refused.
         name: ClusterName = { name, required, example "shop" },
@@ -86,23 +80,16 @@ section! {
         /// allow it is refused, and the [status](crate::Status::problems) says when the running
         /// cluster would not survive it. Without this key nothing is checked.
         survive: Option<SurvivalGoal> = { goal, optional },
-    } also {
+        /// Whether the node accepts `quorate restore`.
         allow_restore: bool = { boolean, default true, example false },
+        /// A file with the roles of certificates and tokens, and with the revoked credentials. It is
+        /// read again when it changes.
         access_file: Option<PathBuf> = { path, optional, example "/etc/shop/access.toml" },
     }
 }
 
 section! {
     /// `[node]`.
-    ///
-    /// These keys have no field:
-    ///
-    /// - `paused` lists the names whose data the node holds for a restore without running their
-    ///   actors, or `"*"` for all names.
-    /// - `retired` lists the names that may have stored data although no node registers them.
-    /// - `actors_max` is the most keyed actors that the node runs. Without it, memory decides.
-    /// - With `records = false`, the node keeps no copy of its region's records, and never votes.
-    /// - `weight` is the node's share of the shards and singletons. With 0, it runs none.
     pub struct NodeConfig from NodeKeys in "[node]" {
         /// A name that is unique in the region. The default is this machine's host name up to its
         /// first dot, a hyphen, and the port of `listen`, as in `web3-7400`. A node that keeps its
@@ -121,11 +108,16 @@ section! {
         /// Directory for the node's copy of the region's state. A relative path starts at the
         /// working directory.
         data_dir: PathBuf = { path, required, example "/var/lib/shop" },
-    } also {
+        /// The names whose data the node holds for a restore without running their actors, or `"*"`
+        /// for all names.
         paused: Vec<String> = { name_patterns, optional, example ["*"] },
+        /// The names that may have stored data although no node registers them.
         retired: Vec<String> = { name_patterns, optional, example ["baskets"] },
+        /// The most keyed actors that the node runs. Without this key, its memory decides.
         actors_max: Option<u32> = { count in 1..=1_000_000_000, optional, example 100000 },
+        /// Whether the node keeps a copy of its region's records. Without one, it never votes.
         records: bool = { boolean, default true, example false },
+        /// The node's share of the shards and singletons. With 0, it runs none.
         weight: u32 = { integer in 0..=10_000, default 100 },
     }
 }
@@ -222,9 +214,6 @@ keys! {
 
 section! {
     /// `[admin]`. Needs the feature `admin` of this crate.
-    ///
-    /// The keys `cert` and `key` have no field. They name the PEM files with which the node answers
-    /// over TLS, and are read again when they change.
     pub struct AdminConfig from AdminKeys in "[admin]" {
         /// The address. One that other machines can reach needs a token. Port 0 takes a free port.
         listen: SocketAddr = { listener, required, example "127.0.0.1:7401" },
@@ -232,8 +221,10 @@ section! {
         token_file: Option<PathBuf> = { path, optional, example "/etc/shop/admin-token" },
         /// Whether that token may drain nodes, hand singletons over and read states.
         write: bool = { boolean, default false, example true },
-    } also {
+        /// The certificate with which the node answers over TLS, as PEM. It is read again when it
+        /// changes.
         cert: Option<PathBuf> = { path, optional, example "/etc/shop/admin.pem" },
+        /// The private key of that certificate, as PEM.
         key: Option<PathBuf> = { path, optional, example "/etc/shop/admin.key" },
     }
 }
@@ -241,7 +232,6 @@ section! {
 section! {
     /// `[postgres]`, whose keys `[databases.NAME]` has too. Needs the feature `postgres` of this
     /// crate.
-    #[non_exhaustive]
     pub struct PostgresConfig from PostgresKeys in "[postgres]" {
         /// A file with the URL of the database: `postgres://USER:PASSWORD@HOST/DATABASE`. It is
         /// read for each new connection.
@@ -255,8 +245,7 @@ section! {
         connections: u16 = { integer in 1..=1_024, default 8 },
         /// How long a request is tried while the database fails or is silent.
         timeout: Duration = { duration in "100ms"..="10m", default "4s" },
-    }
-    also {
+    } also {
         regions: Vec<RegionName> = { names, optional, example ["eu-central", "eu-west"] },
     }
 }
@@ -264,7 +253,6 @@ section! {
 section! {
     /// `[archive]`. A node with this section keeps a journal for `quorate archive run`, and needs
     /// the feature `admin` of this crate. It opens neither the archive nor the key file.
-    #[non_exhaustive]
     pub struct ArchiveConfig from ArchiveKeys in "[archive]" {
         /// The place of the archive: `s3://BUCKET/PREFIX`, or the path of a folder.
         url: String = { text, required, example "s3://shop-archive/prod" },
@@ -349,11 +337,7 @@ methods! {
 }
 
 section! {
-    /// `[singletons.NAME]`. Its key `store` is in [`StoresConfig`](super::StoresConfig), and
-    /// `failback_after` in [`Config::failback_after`](super::Config::failback_after). The page
-    /// on [distance] describes `places` and `unplaced`.
-    ///
-    /// [distance]: https://docs.rs/crate/quorate/latest/source/docs/how-to/distance.md
+    /// `[singletons.NAME]`.
     pub struct SingletonConfig from SingletonKeys {
         /// The scope. The one that the regions have agreed on first stays in force. A node with
         /// another one in its file does not run the singleton (L20).
@@ -368,13 +352,15 @@ section! {
         lock_delay: Duration = { duration in "0s"..="1m", default "0s", example "10s" },
         /// The reaction to an actor that outlasts its lease.
         overrun: Overrun = { overrun, default "abort-process" },
-    }
-    also {
+        /// How long a preferred region must have been healthy before the singleton returns to it.
+        failback_after: Duration = { duration in "1s"..="24h", default "5m" },
+        /// The regions of each place of keyed actors or children, in order of preference.
+        places: PlaceRegions = { places, optional },
+        /// Whether a name with `places` also has keys outside of any place.
+        unplaced: bool = { boolean, default false, example true },
+    } also {
         store: Option<StoreKind> = { store, optional },
         databases: Vec<StoreName> = { names, optional },
-        failback_after: Duration = { duration in "1s"..="24h", default "5m" },
-        places: PlaceRegions = { places, optional },
-        unplaced: bool = { boolean, default false, example true },
     }
 }
 

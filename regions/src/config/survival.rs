@@ -43,8 +43,8 @@ fn loss_of_a_region(config: &Config) -> Option<(String, &'static str)> {
         let why = "one region can run singletons, and the others are witnesses".to_owned();
         return Some((why, "a second region without `witness`"));
     }
-    for (name, places) in &config.later().places {
-        if let Some((place, _)) = places.iter().find(|(_, regions)| regions.len() < 2) {
+    for (name, section) in singletons {
+        if let Some((place, _)) = section.places.iter().find(|(_, regions)| regions.len() < 2) {
             let why = format!("the place {name}@{place} has one region");
             return Some((why, "a second region in that place"));
         }

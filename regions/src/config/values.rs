@@ -12,7 +12,7 @@ use super::host_port::{HostPort, is_host_name};
 use super::problem_kind::ProblemKind;
 use super::raw::Value;
 use super::read::Field;
-use super::stores::PlaceRegions;
+use super::schema::PlaceRegions;
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 use crate::id::{Epoch, NameError, NodeName, RaftGroupId, RegionName, SingletonScope};
 

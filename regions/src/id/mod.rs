@@ -6,19 +6,16 @@
 //! - `name`: the checked names of clusters, regions, nodes and singletons.
 //! - `shard`: the shard of a key, and the names of shards.
 //! - `hash`: a hash that is the same in every build.
-//! - `attachment`: a hidden value that a name can carry.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-mod attachment;
 mod hash;
 mod name;
 mod shard;
 
-pub(crate) use attachment::{AttachedText, Attachment};
 pub(crate) use hash::{TextHash, hash, hash_bytes, mix};
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
 pub(crate) use name::{DatabaseName, PlaceName};

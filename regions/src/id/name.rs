@@ -11,8 +11,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use super::attachment::AttachedText;
-
 /// Maximum length of a name in bytes: that of a DNS label (RFC 1035, section 2.3.4).
 pub const NAME_BYTES_MAX: usize = 63;
 
@@ -37,10 +35,10 @@ const RESOURCE_RULE: &str =
     "1 to 63 of A-Z, a-z, 0-9, '-', '_' and '.', with a letter or digit first and last";
 
 macro_rules! name_type {
-    ($(#[$doc:meta])* $name:ident, $is_inner:ident, $rule:ident, $text:ty) => {
+    ($(#[$doc:meta])* $name:ident, $is_inner:ident, $rule:ident) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub struct $name(pub(crate) $text);
+        pub struct $name(pub(crate) Arc<str>);
 
         impl $name {
             /// Rule for names of this kind, for error messages.
@@ -123,20 +121,20 @@ macro_rules! name_type {
 
 name_type!(
     /// Name of a cluster. Nodes of different clusters do not talk to each other.
-    ClusterName, is_label_inner, LABEL_RULE, AttachedText
+    ClusterName, is_label_inner, LABEL_RULE
 );
 name_type!(
     /// Name of a region, as in `[regions.us-east]`.
-    RegionName, is_label_inner, LABEL_RULE, AttachedText
+    RegionName, is_label_inner, LABEL_RULE
 );
 name_type!(
     /// Name of a node, unique in its region.
-    NodeName, is_label_inner, LABEL_RULE, Arc<str>
+    NodeName, is_label_inner, LABEL_RULE
 );
 name_type!(
     /// Name of a resource within its scope. For a singleton it is the name in
     /// `[singletons.billing]` and `Name::new("billing")`; for a membership it is the node's name.
-    ResourceName, is_resource_inner, RESOURCE_RULE, Arc<str>
+    ResourceName, is_resource_inner, RESOURCE_RULE
 );
 
 /// Name of a *place*, such as `eu` in `carts@eu`, which decides in which regions a keyed actor

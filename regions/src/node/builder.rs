@@ -381,7 +381,6 @@ impl ClusterBuilder {
             callable,
             ..
         } = self;
-        let config = config.with_agreed_settings().map_err(JoinError::Config)?;
         indexes.check()?;
         confined.check(&config)?;
         let schemas = SchemaFile::parse(&schemas.unwrap_or_default())

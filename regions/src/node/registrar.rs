@@ -71,7 +71,7 @@ impl<'a> Registrar<'a> {
             older,
             indexes,
             stores,
-            running: RunningActors::new(config.actors_max()),
+            running: RunningActors::new(config.node.actors_max.map(|it| it as usize)),
             resources: Vec::new(),
             records: Vec::new(),
             #[cfg(feature = "admin")]

@@ -68,6 +68,8 @@ mod tests {
             draining: *draining,
             address: None,
             problems: Vec::new(),
+            weight: Some(100),
+            note: crate::report::MemberNote::default(),
         };
         Status {
             node,

@@ -6,7 +6,6 @@
 //! - `actor_problems`: the actors that need an operator; `problem_report` turns their problems into
 //!   sentences and logs them.
 //! - `waiting`: the effects, durable messages and index changes that are saved but not finished.
-//! - `member_facts`: each member's `node.weight` and note, attached to a status.
 //! - `access_rules`: the nodes whose access files differ.
 //! - `unregistered`: the stored data whose name no node runs.
 //! - `view`: the events between two views; `trust`: problems with certificates.
@@ -25,7 +24,6 @@ mod lateness;
 mod loss;
 #[cfg(feature = "admin")]
 mod may_stop;
-mod member_facts;
 pub(crate) mod metrics;
 mod note;
 mod problem_report;
@@ -51,7 +49,6 @@ pub(crate) use loss::{Loss, PlannedMove};
 pub(crate) use loss::{parse_loss, problems_after};
 #[cfg(feature = "admin")]
 pub(crate) use may_stop::{last_home, losses_by_a_stop};
-pub(crate) use member_facts::MemberFacts;
 pub(crate) use note::{MemberNote, other_settings};
 #[cfg(feature = "cli")]
 pub(crate) use problem_report::steers_terminal;

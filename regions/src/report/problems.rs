@@ -206,6 +206,8 @@ mod tests {
             draining: false,
             address: None,
             problems: Vec::new(),
+            weight: Some(100),
+            note: crate::report::MemberNote::default(),
         });
         Status {
             node: nodes[0].clone(),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
+use super::note::MemberNote;
 use crate::config::{HostPort, SurvivalGoal};
 use crate::format::FormatVersion;
 use crate::id::{ConfigVersion, Epoch, NodeName, RegionName, ResourceId, ShardSets};
@@ -12,6 +13,7 @@ use crate::replica::Role;
 
 /// A node's view of the cluster at one moment. The view may be out of date.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Status {
     /// The name of this node.
     pub node: NodeName,
@@ -49,6 +51,7 @@ impl Status {
 
 /// A region and its voters.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct RegionStatus {
     /// The region.
     pub region: RegionName,
@@ -79,6 +82,7 @@ impl RegionStatus {
 
 /// A live member of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct MemberStatus {
     /// The member's region.
     pub region: RegionName,
@@ -90,10 +94,24 @@ pub struct MemberStatus {
     pub address: Option<HostPort>,
     /// The problems that the node reports about itself, each as a sentence for an operator.
     pub problems: Vec<String>,
+    /// The node's share of the shards and singletons. It is `None` shortly after the node's start,
+    /// and in the view of a [`Client`](crate::Client).
+    pub weight: Option<u32>,
+    /// The other facts that the node publishes about itself, as far as they are known.
+    pub(crate) note: MemberNote,
+}
+
+impl MemberStatus {
+    /// Returns whether the member could take over `name`, which includes its scope. The member must
+    /// not be draining, must have a weight above 0, and its program must be able to run the name.
+    pub(super) fn can_take(&self, name: &str) -> bool {
+        !self.draining && self.weight > Some(0) && self.note.may_host(name)
+    }
 }
 
 /// A singleton and its holder.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct SingletonStatus {
     /// The scope and name of the singleton.
     pub resource: ResourceId,
@@ -111,6 +129,7 @@ pub struct SingletonStatus {
 
 /// The holder of a singleton.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct HolderStatus {
     /// The epoch of its lease.
     pub epoch: Epoch,

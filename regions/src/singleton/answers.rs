@@ -9,8 +9,8 @@ use crate::id::{Epoch, MemberName, RegionName, ResourceId};
 use crate::lease::Time;
 use crate::placement::{Campaign, address};
 use crate::report::{
-    ClusterView, History, HolderStatus, Loss, MemberFacts, MemberNote, MemberStatus, Move,
-    PlannedMove, SingletonStatus, Status, other_rules, other_settings,
+    ClusterView, History, HolderStatus, Loss, MemberNote, MemberStatus, Move, PlannedMove,
+    SingletonStatus, Status, other_rules, other_settings,
 };
 
 use super::context::ManagerContext;
@@ -137,17 +137,15 @@ impl<'a> Answers<'a> {
             };
             let record = member.record.as_ref();
             let note = record.map(|record| MemberNote::from_bytes(&record.opaque));
-            let status = MemberStatus {
+            members.push(MemberStatus {
                 region: region.clone(),
                 node: node.clone(),
                 draining: record.is_some_and(|record| record.draining),
                 address: record.and_then(address),
                 problems: note.iter().flat_map(|it| it.problems.clone()).collect(),
-            };
-            members.push(status.with_facts(MemberFacts {
                 weight: record.map(|record| record.weight),
                 note: note.clone().unwrap_or_default(),
-            }));
+            });
             let region = region.clone();
             notes.extend(note.map(|it| (MemberName { region, node }, it)));
         }

@@ -98,7 +98,7 @@ impl NodeBackups {
         }
         Self {
             names,
-            allows_restore: config.allows_restore(),
+            allows_restore: config.cluster.allow_restore,
             confined: config.confined().clone(),
             room: Arc::new(Semaphore::new(KEPT_BYTES_MAX)),
             runs: CommandRuns::default(),

@@ -11,8 +11,7 @@ use super::super::databases::{
 };
 use super::super::problem_kind::ProblemKind;
 use super::super::read::{Field, Section};
-use super::super::schema::{ArchiveConfig, ArchiveKeys, PostgresKeys, SingletonKeys};
-use super::super::stores::{PlaceRegions, UNSET};
+use super::super::schema::{ArchiveConfig, ArchiveKeys, PlaceRegions, PostgresKeys, SingletonKeys};
 use super::super::values::{distinct, name};
 use super::regions::Regions;
 use crate::id::{PlaceName, RegionName, ResourceName, SHARDS, Scope, SingletonScope};
@@ -31,7 +30,7 @@ impl DatabaseCheck {
     pub(super) fn new(root: &Section, regions: &Regions) -> Self {
         let mut check = Self {
             known: BTreeSet::new(),
-            settings: UNSET.databases.clone(),
+            settings: DatabaseSettings::default(),
         };
         if root.get("postgres", "").is_some() {
             check.add(StoreName::Postgres, &root.section("postgres"), regions);

@@ -8,12 +8,12 @@ mod node;
 mod regions;
 mod timings;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use self::databases::DatabaseCheck;
 use self::regions::Regions;
 use super::checked::Config;
-use super::databases::StoreName;
+use super::databases::{DatabaseSettings, StoreName, StoresConfig};
 use super::problem::Problems;
 use super::problem_kind::ProblemKind;
 use super::raw::Raw;
@@ -22,7 +22,6 @@ use super::schema::{
     AdminConfig, AdminKeys, ArchiveKeys, ClusterConfig, ClusterKeys, FormationKeys, NodeKeys,
     PostgresConfig, PostgresKeys, ROOT, SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
 };
-use super::stores::{LaterSettings, PlaceRegions, UNSET};
 use super::values::places_by;
 use super::words::{Failback, StoreKind};
 use crate::id::{ResourceName, SingletonScope};
@@ -38,9 +37,8 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
     let has_tls = tls_field.is_some();
     let tls = tls_field.and_then(|field| tls(&field.section()?));
     let admin_field = root.get("admin", "an [admin] section");
-    let mut later = UNSET.clone();
-    later.access_file = cluster_keys.access_file.get().flatten();
-    let admin = admin_field.and_then(|field| admin(&field.section()?, &mut later));
+    let has_access_file = cluster_keys.access_file.get().flatten().is_some();
+    let admin = admin_field.and_then(|field| admin(&field.section()?, has_access_file));
     // `None` if `[tls]` is invalid, because it is then unknown whether `ca` is set.
     let has_ca = match &tls {
         None if has_tls => None,
@@ -49,27 +47,18 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
     let may_form = cluster_keys.form.get() != Some(false);
     let regions = regions::check(&root, has_ca, may_form).unwrap_or_default();
     let node_keys = NodeKeys::of(&root.section("node"));
-    later.paused = node_keys.paused.get().unwrap_or_default();
-    later.retired = node_keys.retired.get().unwrap_or_default();
-    later.actors_max = node_keys.actors_max.get().flatten();
-    later.keeps_records = node_keys.records.get() != Some(false);
-    later.weight = node_keys.weight.get().unwrap_or_default();
-    later.allows_restore = cluster_keys.allow_restore.get() != Some(false);
     let node = node::check(node_keys, &regions, has_tls, host_name);
     let mut databases = DatabaseCheck::new(&root, &regions);
-    let singletons = singletons(
-        &root.section("singletons"),
-        &regions,
-        &mut databases,
-        &mut later,
-    );
+    let names = names(&root.section("singletons"), &regions, &mut databases);
     let archive = root.get("archive", "an [archive] section");
-    later.archive = archive.and_then(|field| ArchiveKeys::of(&field.section()?).read());
-    databases.add_archives(&root, later.archive.as_ref());
-    later.databases = databases.settings;
-    later.stores.postgres = postgres(&root, &later);
+    let archive = archive.and_then(|field| ArchiveKeys::of(&field.section()?).read());
+    databases.add_archives(&root, archive.as_ref());
+    let stores = StoresConfig {
+        postgres: postgres(&root, &names, &databases.settings),
+        names: names.stores,
+    };
     root.allow_only(ROOT);
-    let mut config = Config {
+    let config = Config {
         cluster: cluster?,
         node: node?,
         tls,
@@ -77,9 +66,12 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
         timings: timings?,
         formation: formation?,
         regions: regions.valid,
-        singletons,
+        singletons: names.sections,
+        default_homes: names.default_homes,
+        stores,
+        databases: databases.settings,
+        archive,
     };
-    config.set_later(later);
     if problems.is_empty()
         && let Some(goal) = config.cluster.survive
         && let Some((why, instead)) = config.obstacle_to(goal)
@@ -122,10 +114,10 @@ fn tls(section: &Section) -> Option<TlsConfig> {
     })
 }
 
-fn admin(section: &Section, later: &mut LaterSettings) -> Option<AdminConfig> {
+fn admin(section: &Section, has_access_file: bool) -> Option<AdminConfig> {
     let mut keys = AdminKeys::of(section);
     let (listen, write) = (keys.listen.get(), keys.write.get());
-    let is_open = listen.is_some_and(node::is_public) && later.access_file.is_none();
+    let is_open = listen.is_some_and(node::is_public) && !has_access_file;
     if is_open || write == Some(true) {
         // Without a token, any machine could use a public address. And if `write` is set, even a
         // web page in the operator's browser could send requests that change the cluster.
@@ -135,19 +127,22 @@ fn admin(section: &Section, later: &mut LaterSettings) -> Option<AdminConfig> {
         keys.cert.require();
         keys.key.require();
     }
-    later.admin_tls = keys.cert.get().flatten().zip(keys.key.get().flatten());
     keys.read()
 }
 
-fn singletons(
-    section: &Section,
-    regions: &Regions,
-    databases: &mut DatabaseCheck,
-    later: &mut LaterSettings,
-) -> BTreeMap<ResourceName, SingletonConfig> {
-    let named = section.named::<ResourceName>("[singletons.billing]");
-    let valid = named.into_iter().filter_map(|(name, section)| {
-        let mut keys = SingletonKeys::of(&section?);
+/// All sections `[singletons.NAME]`.
+#[derive(Default)]
+struct Names {
+    sections: BTreeMap<ResourceName, SingletonConfig>,
+    default_homes: BTreeSet<ResourceName>,
+    stores: BTreeMap<ResourceName, StoreKind>,
+}
+
+fn names(section: &Section, regions: &Regions, databases: &mut DatabaseCheck) -> Names {
+    let mut names = Names::default();
+    for (name, section) in section.named::<ResourceName>("[singletons.billing]") {
+        let Some(section) = section else { continue };
+        let mut keys = SingletonKeys::of(&section);
         keys.home.default = Some(regions.hosts.clone());
         keys.home.read_by(|field| regions.home(field));
         if keys.failback.get() == Some(Failback::Manual) {
@@ -155,27 +150,22 @@ fn singletons(
             let unused = ProblemKind::Unused { without };
             keys.failback_after.read_by(|field| field.refuse(unused));
         }
-        let (store, after) = (keys.store.get().flatten(), keys.failback_after.get());
-        let after = after.filter(|_| keys.failback_after.written.is_some());
-        later.stores.names.extend(name.clone().zip(store));
-        later.failback_after.extend(name.clone().zip(after));
+        let store = keys.store.get().flatten();
+        names.stores.extend(name.clone().zip(store));
         let default_home = name.clone().filter(|_| keys.home.written.is_none());
-        later.default_homes.extend(default_home);
-        let places = places(&keys, regions);
-        later.places.extend(name.clone().zip(places));
-        let is_unplaced = keys.unplaced.get() == Some(true);
-        later.unplaced.extend(name.clone().filter(|_| is_unplaced));
+        names.default_homes.extend(default_home);
+        check_places(&keys, regions);
         name.as_ref().and_then(|it| databases.add_name(it, &keys));
-        name.zip(keys.read())
-    });
-    valid.collect()
+        names.sections.extend(name.zip(keys.read()));
+    }
+    names
 }
 
-fn places(keys: &SingletonKeys, regions: &Regions) -> Option<PlaceRegions> {
+fn check_places(keys: &SingletonKeys, regions: &Regions) {
     if keys.places.written.is_none() {
         let without = "places";
         keys.unplaced.report(ProblemKind::Unused { without });
-        return None;
+        return;
     }
     if keys.scope.get() == Some(SingletonScope::Regional) {
         let with = "scope = \"region\", which makes each region a place";
@@ -185,15 +175,18 @@ fn places(keys: &SingletonKeys, regions: &Regions) -> Option<PlaceRegions> {
         keys.home.report(ProblemKind::Unused { without });
     }
     keys.places
-        .read_by(|field| places_by(field, |list| regions.home(list)))
+        .read_by(|field| places_by(field, |list| regions.home(list)));
 }
 
 /// Returns the section `[postgres]`, and reports its missing keys if a name needs it.
-fn postgres(root: &Section, later: &LaterSettings) -> Option<PostgresConfig> {
-    let is_needed = (later.stores.names.values()).any(|kind| *kind == StoreKind::Postgres);
+fn postgres(root: &Section, names: &Names, databases: &DatabaseSettings) -> Option<PostgresConfig> {
+    let is_needed = names
+        .stores
+        .values()
+        .any(|kind| *kind == StoreKind::Postgres);
     if is_needed && root.get("postgres", "").is_none() {
         return PostgresKeys::of(&root.section("postgres")).read();
     }
-    let section = later.databases.sections.get(&StoreName::Postgres);
+    let section = databases.sections.get(&StoreName::Postgres);
     section.map(|it| it.connection.clone())
 }

@@ -34,7 +34,7 @@ pub(super) fn check(
         .valid
         .get(&node.region)
         .and_then(|it| it.initial_voters.as_ref());
-    if keys.records.get() == Some(false) && voters.is_some_and(|it| it.contains(&node.name)) {
+    if !node.records && voters.is_some_and(|it| it.contains(&node.name)) {
         let with = "this node's name in initial_voters";
         keys.records.report(ProblemKind::Excluded { with });
     }

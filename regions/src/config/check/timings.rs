@@ -11,15 +11,7 @@ const HEARTBEATS_PER_ELECTION: u32 = 3;
 
 pub(super) fn check(section: &Section) -> Option<Timings> {
     let mut keys = TimingKeys::of(section);
-    let mut timings = keys.timings()?;
-    if violations(&keys, &timings).is_empty() {
-        return Some(timings);
-    }
-    let first = Timings::of_first_release();
-    let written = |key: &Key<_>| key.written.as_ref().and(key.get());
-    timings.heartbeat = written(&keys.heartbeat).unwrap_or(first.heartbeat);
-    timings.election_min = written(&keys.election_min).unwrap_or(first.election_min);
-    timings.election_max = written(&keys.election_max).unwrap_or(first.election_max);
+    let timings = keys.timings()?;
     for (field, kind) in violations(&keys, &timings) {
         field.report(kind);
     }

@@ -38,8 +38,7 @@ impl Admin {
             return Ok(Self::default());
         };
         let node = AdminNode::default();
-        let server =
-            crate::admin::serve(admin, config.admin_tls(), access.clone(), node.clone()).await;
+        let server = crate::admin::serve(admin, access.clone(), node.clone()).await;
         let (address, tasks) = server.map_err(JoinError::Admin)?;
         Ok(Self {
             node,
@@ -70,7 +69,7 @@ impl Admin {
             callable: std::mem::take(&mut self.callable),
             #[cfg(feature = "workflows")]
             workflows: node.workflows.clone(),
-            keeps_records: config.keeps_records(),
+            keeps_records: config.node.records,
             backups: crate::backup::node::NodeBackups::new(config, resources, node.journal.clone()),
             access: node.access.clone(),
             regions: Arc::downgrade(&node.regions),

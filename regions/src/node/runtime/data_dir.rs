@@ -89,10 +89,10 @@ pub(super) async fn of_same_kind(
     let state = dir.formation_state();
     let has_records = state.formed.as_ref().map(|it| !it.id.is_thin());
     let mistake = match has_records.or(state.promised.as_ref().map(|_| true)) {
-        Some(true) if !config.keeps_records() => {
+        Some(true) if !config.node.records => {
             "its data directory has records, and node.records is false; remove that key, or empty the directory if a majority of the region's voters runs without this node"
         }
-        Some(false) if config.keeps_records() => {
+        Some(false) if config.node.records => {
             "its data directory has no records; set node.records to false, or empty the directory, so that the node copies the records"
         }
         _ => return Ok(CheckedDir::Whole(dir)),

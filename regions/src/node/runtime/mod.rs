@@ -395,7 +395,7 @@ impl NodeRuntime {
             HostedActors::new(problems, sessions, time, starts, manager, stores, replica);
         actors.journal.clone_from(&self.journal);
         let is_known = |name: &String| name == "*" || singletons.iter().any(|it| it.name == name);
-        let paused = config.paused().iter().cloned().partition(is_known);
+        let paused = config.node.paused.iter().cloned().partition(is_known);
         let own = NodeFacts {
             process: self.process,
             name: MemberName {
@@ -403,7 +403,7 @@ impl NodeRuntime {
                 node: config.node.name.clone(),
             },
             address,
-            weight: if is_witness { 0 } else { config.weight() },
+            weight: if is_witness { 0 } else { config.node.weight },
             timing,
             regions: config.regions.keys().cloned().collect(),
             settings: config.digests(),
@@ -414,7 +414,7 @@ impl NodeRuntime {
         };
         let watches = NodeWatches {
             paused,
-            retired: config.retired().to_vec(),
+            retired: config.node.retired.clone(),
             names: self.names.clone(),
             records: self.stores.regions.clone(),
             starts: Arc::clone(&self.starts),

@@ -35,7 +35,7 @@ pub(in crate::node) fn controller_settings(
         },
     };
     let formation = FormationSettings {
-        may_form: config.cluster.form && config.keeps_records(),
+        may_form: config.cluster.form && config.node.records,
         poll_interval,
         ..formation
     };
@@ -47,7 +47,7 @@ pub(in crate::node) fn controller_settings(
             address: node.address.to_string(),
         },
         formation,
-        keeps_records: config.keeps_records(),
+        keeps_records: config.node.records,
         is_dual_stack: own.discovery.iter().all(is_dns_a),
         election_max: config.timings.election_max,
         cluster: ClusterSettings {

@@ -5,7 +5,7 @@ use tokio::sync::mpsc;
 
 use crate::config::HostPort;
 use crate::id::{ConfigVersion, NodeName, RegionName};
-use crate::report::MemberStatus;
+use crate::report::{MemberNote, MemberStatus};
 
 use super::event::Event;
 
@@ -41,6 +41,8 @@ impl ListedMember {
             draining: self.draining,
             address: self.address.as_deref().and_then(HostPort::parse),
             problems: Vec::new(),
+            weight: None,
+            note: MemberNote::default(),
         })
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::net::{SocketAddr, TcpListener};
 
 use quorate::prelude::*;
-use quorate_regions::config::AdminConfig;
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{Cluster, Config};
 use tests::counter::Counter;
@@ -75,16 +74,20 @@ async fn send(at: SocketAddr, request: &str) -> Option<String> {
     Some(answer)
 }
 
-fn with_admin(config: Config, token: Option<&std::path::Path>) -> (Config, SocketAddr) {
+fn with_admin(mut config: Config, token: Option<&std::path::Path>) -> (Config, SocketAddr) {
     let listen = TcpListener::bind("127.0.0.1:0").and_then(|held| held.local_addr());
     let listen = listen.expect("a free port");
-    let token_file = token.map(Into::into);
-    let admin = Some(AdminConfig {
-        listen,
-        token_file,
-        write: false,
-    });
-    (Config { admin, ..config }, listen)
+    let mut other = Config::builder("other")
+        .region("east", 1, ["127.0.0.1:7400"])
+        .node("east", "a")
+        .set("node.listen", "127.0.0.1:7400")
+        .set("node.data_dir", "data")
+        .set("admin.listen", listen.to_string());
+    if let Some(token) = token {
+        other = other.set("admin.token_file", token);
+    }
+    config.admin = other.build().expect("it is valid").admin;
+    (config, listen)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
