@@ -25,8 +25,6 @@ pub const IMPORTED: u64 = 7;
 /// The order that has got an invoice.
 pub const ORDER: u64 = 99;
 
-/// Three regions of one node each.
-pub const THREE_REGIONS: [&str; 3] = ["r0", "r1", "r2"];
 /// One region of three voters.
 pub const ONE_REGION: [&str; 3] = ["r0"; 3];
 

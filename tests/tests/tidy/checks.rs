@@ -67,7 +67,7 @@ fn each_target_that_the_test_command_does_not_run_belongs_to_a_check() {
             let is_slow = target["required-features"][0] == "slow";
             let belongs = match kind {
                 "test" if target["test"] == true && !is_slow => true,
-                "bin" if name.starts_with("released_") => is_started_by_released_tests(name),
+                "bin" if name.starts_with("released_") => CHECKS["upgrade"].contains(name),
                 "bin" | "example" | "bench" | "test" => is_named(&[&format!("--{kind}"), name]),
                 _ => true,
             };
@@ -77,11 +77,6 @@ fn each_target_that_the_test_command_does_not_run_belongs_to_a_check() {
     }
     assert!(count > 40, "only {count} targets were found");
     assert!(missing.is_empty(), "no check has {missing:?}");
-}
-
-fn is_started_by_released_tests(program: &str) -> bool {
-    CHECKS["upgrade"].contains(program)
-        || read("tests/released/tests/programs.rs").contains(&format!("BIN_EXE_{program}"))
 }
 
 #[test]

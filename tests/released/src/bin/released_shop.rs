@@ -1,27 +1,20 @@
-//! One node of a program for 0.1.3: `released_shop FILE NUMBER FIRST_ROUND`.
-//!
-//! It builds with that release too. Until SIGTERM, it works in rounds. In each, its own shops sell
-//! further orders, wherever they run, and it waits until the orders of the earlier rounds are
-//! settled and in the index. Then it prints the number of the round, and the names of the nodes
-//! that hold shards or singletons. The journals of the effects are beside `FILE`.
-//!
-//! A call may fail while its actor moves; the round is then repeated. A wrong answer is a panic.
+//! A node that builds with 0.1.4. In each round, its own shops sell further orders, wherever they
+//! run, and it waits until the orders of the earlier rounds are settled and in the index. It also
+//! waits for the reply to a durable call. The journals of the effects are beside its file.
 
-use std::collections::BTreeSet;
-use std::error::Error;
-use std::path::Path;
-
-use quorate_regions::prelude::*;
-use tokio::signal::unix::{SignalKind, signal};
-use tokio::time::sleep;
-
+#[path = "../node.rs"]
+mod node;
 #[allow(warnings, clippy::all, clippy::pedantic)]
 #[path = "../../data/shops.rs"]
 mod shops;
 
+use quorate_regions::prelude::*;
+use tokio::time::sleep;
+
+use node::{Node, Outcome, PAUSE};
 use shops::{BY_SOLD, Outside, SHOPS, STALLS, find};
 
-type Outcome<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
+static TELLERS: Name<Teller> = Name::new("tellers");
 
 /// The number of keyed actors of each node. They are spread over all nodes.
 const KEYS: usize = 3;
@@ -29,39 +22,54 @@ const KEYS: usize = 3;
 const ORDERS: u64 = 3;
 /// The time of each effect. It outlasts the sales of a round, so effects wait when an actor moves.
 const DELAY: Duration = Duration::from_secs(1);
-/// The pause before something is tried again.
-const PAUSE: Duration = Duration::from_millis(250);
+
+/// Counts the durable calls that it has got, or keeps the last reply to its own.
+#[actor]
+struct Teller(#[autosaved] u64);
+
+#[actor]
+impl Teller {
+    pub fn ask(&mut self, other: &str, cx: &mut Context<Self>) {
+        let other = cx.keyed(TELLERS).get(other);
+        cx.send(other.count().then(Self::hear)).stage();
+    }
+
+    pub fn count(&mut self) -> u64 {
+        self.0 += 1;
+        self.0
+    }
+
+    pub fn hear(&mut self, count: u64) {
+        self.0 = count;
+    }
+
+    pub fn heard(&self) -> u64 {
+        self.0
+    }
+}
 
 #[tokio::main]
 async fn main() -> Outcome {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [file, own, round] = &arguments[..] else {
-        return Err("usage: released_shop FILE NUMBER FIRST_ROUND".into());
+    let node = Node::from_arguments()?;
+    let outside = Outside::new(node.file.parent().ok_or("FILE is no file")?, DELAY);
+    let actors = |it| shops::shops(it, &outside, |_| {}).keyed(TELLERS, |_| Teller::spec());
+    let play = async |cluster: &Cluster, round| {
+        use_shops(cluster.system(), &outside, node.number, round).await?;
+        use_tellers(cluster, node.number, round).await
     };
-    let (own, first_round) = (own.parse()?, round.parse()?);
-    let mut terminate = signal(SignalKind::terminate())?;
-    let outside = Outside::new(Path::new(file).parent().ok_or("FILE is no file")?, DELAY);
-    let node = Cluster::builder(Config::load(file)?);
-    let cluster = shops::shops(node, &outside, |_| {}).join().await?;
-    tokio::select! {
-        _ = terminate.recv() => {}
-        () = work(&cluster, &outside, own, first_round) => {}
-    }
-    Ok(cluster.leave().await?)
+    node.run(actors, play).await
 }
 
-async fn work(cluster: &Cluster, outside: &Outside, own: usize, first_round: u64) {
-    for round in first_round.. {
-        while let Err(error) = use_shops(cluster.system(), outside, own, round).await {
-            eprintln!("n{own}, round {round}: {error}");
-            sleep(PAUSE).await;
-        }
-        let status = cluster.status().await;
-        let resources = status.into_iter().flat_map(|it| it.singletons);
-        let holders = resources.filter_map(|it| Some(it.holder?.node?.to_string()));
-        let holders = Vec::from_iter(BTreeSet::from_iter(holders));
-        println!("{round} {}", holders.join(" "));
+/// Makes the durable call of a round, and waits for its reply.
+async fn use_tellers(cluster: &Cluster, own: usize, round: u64) -> Outcome {
+    let asking = cluster.keyed(TELLERS).get(&format!("asking-{own}"));
+    let other = format!("counting-{own}");
+    asking.ask(&other).once(round.to_string()).await?;
+    while asking.heard().await? < round {
+        sleep(PAUSE).await;
     }
+    assert_eq!(asking.heard().await?, round, "a durable call has run twice");
+    Ok(())
 }
 
 /// Plays one round with the singleton and the keyed actors of this node.
