@@ -74,6 +74,6 @@ pub async fn call(stock: ActorRef<Stock>) -> Result<u64, Box<dyn std::error::Err
 }
 
 pub async fn run() -> Result<u64, Box<dyn std::error::Error>> {
-    let spec = Stock::spec().store(quorate::MemoryStore::default());
+    let spec = Stock::spec().store(quorate::durable::MemoryStore::default());
     call(System::new("saved").spawn(spec).await?).await
 }

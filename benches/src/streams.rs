@@ -5,8 +5,8 @@
 use std::time::Instant;
 
 use futures_util::stream;
-use quorate::ReplyStream;
 use quorate::prelude::*;
+use quorate::streams::ReplyStream;
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
 

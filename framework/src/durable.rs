@@ -72,12 +72,11 @@
 
 pub use crate::actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub use crate::actor::durable::{
-    AnswerMethod, DurableCall, DurableMessage, Effect, EffectAttempt, EffectError, EffectRun,
-    MethodTaking, Progress, ReadError, Saving, Stateful, StreamingEffect, StreamingRun, Table,
-    TableCursor,
+    Effect, EffectAttempt, EffectError, EffectRun, Progress, ReadError, Saving, StreamingEffect,
+    StreamingRun, Table, TableCursor,
 };
 pub use crate::lease::{Lease, Validity};
 pub use crate::storage::{
-    ClockFuture, FileStore, GaveUp, MemoryStore, REMINDERS_MAX, SaveError, StateStore, StoredState,
-    Storing, TableKey, WallClock,
+    FileStore, GaveUp, MemoryStore, REMINDERS_MAX, SaveError, StateStore, StoredState, Storing,
+    TableKey,
 };

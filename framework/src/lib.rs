@@ -207,9 +207,6 @@ pub mod background;
 mod checked_file;
 pub mod durable;
 mod error;
-/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
-#[doc(hidden)]
-pub mod glossary {}
 mod header;
 #[doc(hidden)]
 pub mod host;
@@ -252,38 +249,3 @@ pub use crate::error::Error;
 pub use crate::header::exit::ExitReason;
 pub use crate::id::{ActorId, NodeId};
 pub use crate::system::SystemBuilder;
-
-// The items below are documented in the public modules. Do not add new items to this list.
-/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
-#[doc(hidden)]
-pub use crate::{
-    actor::context::{Attachment, OnThread, TASKS_MAX, TooManyTasks},
-    actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall},
-    actor::durable::{
-        AnswerMethod, Effect, EffectAttempt, EffectError, EffectRun, Events, InvalidPosition,
-        Position, ReadError, Saving, Stateful, Table, TableCursor,
-    },
-    actor::refs::raw_ref::RawRef,
-    actor::refs::redirect::Redirector,
-    actor::request::{Call, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, Method},
-    actor::start::spec::{IntoStart, Start},
-    actor::stream::{ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender},
-    actor::system::Starting,
-    actor::{ActorHandle, ActorPolicy, Addressable},
-    header::deadlock::WaitStep,
-    header::link::{ExitError, Info, LinkError},
-    header::monitor::{Down, MonitorId},
-    header::policy::{Backoff, Policy, Restart, Shutdown},
-    lease::{Lease, Validity},
-    message::{Archive, Archived, Encodable, IntoArchived, Message},
-    registry::Registry,
-    runtime::inline::{InlineCalls, InlinePolicy},
-    runtime::mailbox::MAILBOX_MAX,
-    storage::{
-        ClockFuture, FileStore, GaveUp, MemoryStore, REMINDERS_MAX, SaveError, StateStore,
-        StoredState, Storing, TableKey, WallClock,
-    },
-    subscription::{Subscription, SubscriptionError},
-    supervision::pool::{POOL_WAITING_MAX, Pool, PoolError, PoolHandle, PoolStatus, PooledWorker},
-    supervision::tree::{MailboxLevel, Tree, TreeNode},
-};

@@ -13,10 +13,9 @@
 //! - **Inspection.** [`System::tree`](crate::System::tree) returns the [`Tree`] of the actors and
 //!   their supervisors.
 
-pub use crate::actor::ActorPolicy;
-pub use crate::actor::start::spec::{IntoStart, Start};
+pub use crate::actor::start::spec::Start;
 pub use crate::actor::system::Starting;
 pub use crate::header::link::{ExitError, Info, LinkError};
 pub use crate::header::monitor::{Down, MonitorId};
-pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
+pub use crate::header::policy::{Backoff, Restart, Shutdown};
 pub use crate::supervision::tree::{MailboxLevel, Tree, TreeNode};

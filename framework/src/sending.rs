@@ -23,8 +23,7 @@
 //! [manual]: https://docs.rs/crate/quorate/latest/source/docs/concepts/ways-to-send.md
 
 pub use crate::actor::refs::redirect::Redirector;
-pub use crate::actor::request::{Call, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, Method};
-pub use crate::actor::{ActorHandle, Addressable};
+pub use crate::actor::request::{Call, DEFAULT_CALL_TIMEOUT, Delayed, Method};
 pub use crate::header::deadlock::WaitStep;
 pub use crate::runtime::inline::{InlineCalls, InlinePolicy};
 pub use crate::runtime::mailbox::MAILBOX_MAX;

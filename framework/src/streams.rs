@@ -18,9 +18,6 @@
 //! [streams]: https://docs.rs/crate/quorate/latest/source/docs/how-to/streams.md
 //! [subscriptions]: https://docs.rs/crate/quorate/latest/source/docs/how-to/subscriptions.md
 
-// The names of this module and of `pools` are plurals, because `stream` and `pool` would be
-// ambiguous in a program that imports both `quorate::*` and `futures::*` or `sqlx::*`.
-
 pub use crate::actor::durable::{Events, InvalidPosition, Position};
 pub use crate::actor::stream::{
     ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender,

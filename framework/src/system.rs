@@ -211,7 +211,7 @@ impl System {
     ///
     /// These are spawned actors and supervisors with more than 3 restarts in 5 s, and supervisors
     /// that exceed their own limit and are not permanent. The system runs on without them: spawn
-    /// them again, or end the process. Actors with a [`Lease`](crate::Lease) are left out, as the
+    /// them again, or end the process. Actors with a [`Lease`](crate::durable::Lease) are left out, as the
     /// holder of the lease starts them again.
     ///
     /// ```no_run

@@ -1,10 +1,12 @@
 //! [`CallEnd`]: the outcome of a call, with its reply as JSON. The command `quorate` prints the
 //! outcome, and the gateway sends it as an HTTP response.
 
+use quorate::durable::{ReadError, SaveError};
 use quorate::host::RustName::Plain;
 use quorate::host::Schema::Named;
 use quorate::host::{Body, FailedCall, JsonStyle, Layout, Schema};
-use quorate::{CallError, HandlerError, Message, ReadError, SaveError};
+use quorate::message::Message;
+use quorate::{CallError, HandlerError};
 
 /// The error message for arguments that fit their schema, but that their Rust types cannot decode.
 pub(crate) const REFUSED_ARGUMENTS: &str = "a value has the right form, but its type refuses it; \

@@ -176,63 +176,40 @@ mod access;
 mod admin;
 #[cfg(feature = "cli")]
 mod archive;
-mod backoff;
 #[cfg(feature = "admin")]
 mod backup;
 mod certificates;
 #[cfg(feature = "cli")]
-#[doc(hidden)]
 pub mod cli;
 mod cluster_time;
 pub mod config;
-#[cfg(not(feature = "mutations"))]
-#[allow(unreachable_pub, reason = "public only for the simulation")]
 mod controller;
+#[cfg(not(feature = "mutations"))]
+#[allow(unreachable_pub, reason = "public only for the tests")]
+mod discovery;
 #[cfg(feature = "mutations")]
 #[doc(hidden)]
-pub mod controller;
-#[doc(hidden)]
 pub mod discovery;
-/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
-#[doc(hidden)]
-pub mod docs;
 pub mod fencing;
-#[doc(hidden)]
-pub mod format;
-#[doc(hidden)]
-pub mod formation;
 #[cfg(feature = "gateway")]
 pub mod gateway;
 mod groups;
 mod hosting;
-#[doc(hidden)]
-pub mod id;
 pub mod joining;
 #[cfg_attr(not(feature = "cli"), allow(dead_code, unused_imports))]
 mod journal;
 #[cfg(any(feature = "admin", feature = "gateway"))]
 mod json_reply;
 pub mod keyed;
-#[doc(hidden)]
-pub mod lease;
-#[cfg(not(feature = "mutations"))]
-mod mutations;
-#[cfg(feature = "mutations")]
-#[doc(hidden)]
-pub mod mutations;
 mod node;
 pub mod operating;
 mod os;
 mod persistence;
-#[doc(hidden)]
-pub mod placement;
 pub mod prelude;
 #[cfg(not(feature = "mutations"))]
-#[allow(unreachable_pub, unused, reason = "public only for the simulation")]
-mod records;
+#[allow(unreachable_pub, reason = "public only for the tests")]
+mod replica;
 #[cfg(feature = "mutations")]
-#[doc(hidden)]
-pub mod records;
 #[doc(hidden)]
 pub mod replica;
 mod report;
@@ -240,8 +217,6 @@ mod rpc;
 pub mod serving;
 mod sharding;
 mod singleton;
-#[doc(hidden)]
-pub mod store;
 #[cfg(feature = "cli")]
 mod terminal;
 #[cfg(feature = "test-util")]
@@ -251,33 +226,13 @@ mod workflow;
 #[cfg(feature = "workflows")]
 pub mod workflows;
 
-pub use config::Config;
+use quorate_protocol::{backoff, format, formation, id, lease, mutations, placement, records};
+
+pub use certificates::generate_secret;
+pub use config::checked::Config;
 pub use groups::{Group, GroupEvent, GroupEvents, GroupName};
-#[doc(hidden)]
-pub use id::GroupId;
 pub use node::{
     Client, ClientError, Cluster, ClusterBuilder, FindError, InCluster, InGroup, InPlace,
     MainError, SendByName, guard,
 };
 pub use sharding::{ClusterChild, ClusterSupervisor, StartChildError, StopChildError};
-
-// These items are documented in the public modules. Do not add new items to this list.
-/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
-#[doc(hidden)]
-pub use crate::{
-    certificates::{CertificatesError, generate_secret},
-    format::FormatVersion,
-    id::{ConfigVersion, Epoch, MemberName, RaftGroupId, RaftNode, ResourceId, Scope},
-    lease::{Fence, Fenced, TimingError, VoterRow},
-    node::{ClusterEvents, JoinError, ServeError, Stopping, WorkGuard},
-    replica::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause},
-    report::{
-        ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX,
-        MemberStatus, Move, MoveCause, RegionStatus, SingletonStatus, Status,
-    },
-    sharding::{
-        ForgetError, Index, IndexError, IndexQuery, IndexRow, KeyCursor, KeyedActors, Nearby,
-        ReadError,
-    },
-    singleton::Readiness,
-};

@@ -12,14 +12,11 @@
 //! [manual]: https://docs.rs/crate/quorate/latest/source/docs/operate/status.md
 
 #[doc(inline)]
-pub use crate::format::FormatVersion;
+pub use quorate_protocol::controller::Role;
+
 #[doc(inline)]
-pub use crate::id::{ConfigVersion, MemberName, RaftGroupId, RaftNode, ResourceId, Scope};
-#[doc(inline)]
-pub use crate::lease::VoterRow;
+pub use crate::id::MemberName;
 pub use crate::node::ClusterEvents;
-#[doc(inline)]
-pub use crate::replica::Role;
 pub use crate::report::{
     ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX, MemberStatus,
     Move, MoveCause, RegionStatus, SingletonStatus, Status,

@@ -55,6 +55,6 @@
 //! [manual]: https://docs.rs/crate/quorate/latest/source/docs/how-to/workflows.md
 
 pub use crate::workflow::{
-    AnySignal, Compensation, HistoryEntry, Signal, Stage, Step, Steps, Workflow, WorkflowActor,
-    WorkflowOutcome, WorkflowRef, WorkflowStatus, Workflows,
+    HistoryEntry, Signal, Stage, Step, Steps, Workflow, WorkflowOutcome, WorkflowRef,
+    WorkflowStatus, Workflows,
 };

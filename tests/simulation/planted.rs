@@ -2,7 +2,7 @@
 
 use quorate::host::plant;
 use quorate::testing::Simulation;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::testing::Faults;
 
 use crate::workload::Program;

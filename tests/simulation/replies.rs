@@ -1,6 +1,6 @@
 //! The saved replies of calls with a key: which are kept, and how an operator sees them.
 
-use quorate::Table;
+use quorate::durable::Table;
 use quorate::testing::Simulation;
 use quorate_regions::prelude::*;
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use quorate::testing::Simulation;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::ClusterBuilder;
-use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::TestCluster;
 
 use crate::journal::{Journal, KEYS};

@@ -4,9 +4,9 @@ use std::fs;
 use std::time::Duration;
 
 use quorate::testing::{Simulation, SimulationError};
-use quorate_regions::JoinError;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::config::ConfigBuilder;
-use quorate_regions::mutations::Mutation;
+use quorate_regions::joining::JoinError;
 use quorate_regions::testing::{TestCluster, TestClusterError, TestNode};
 use tokio::time::{Instant, sleep};
 

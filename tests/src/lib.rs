@@ -4,6 +4,7 @@
 pub mod authority;
 pub mod counter;
 pub mod crash_storm;
+pub mod dice;
 pub mod event_counter;
 pub mod frames;
 pub mod log_capture;

@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use quorate::host::RowStore;
-use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing, WallClock};
+use quorate::durable::{MemoryStore, SaveError, StateStore, StoredState, Storing};
+use quorate::host::{RowStore, WallClock};
 use tokio::sync::oneshot;
 
 type Saved = Result<(), SaveError>;

@@ -1,7 +1,7 @@
 //! Quorate: actors as in its README, under the root supervisor, with replies and deadlines.
 
-use quorate::InlinePolicy;
 use quorate::prelude::*;
+use quorate::sending::InlinePolicy;
 use tokio::runtime::Runtime;
 
 use crate::QUEUE_MAX;

@@ -169,7 +169,7 @@ async fn cast(accounts: &ActorRef<Accounts>, peer: &Peer, messages: u64) {
 }
 
 async fn cast_long(accounts: &ActorRef<Accounts>, peer: &Peer, messages: u64) {
-    let document = quorate::message::Bytes::from(vec![1; LONG_BYTES]);
+    let document = quorate::__private::Bytes::from(vec![1; LONG_BYTES]);
     for _ in 0..messages {
         while let Err(error) = accounts.file(document.clone()).cast() {
             wait_after(error, peer).await;

@@ -28,7 +28,7 @@ pub use self::values::{
     ValueType, decode_reply_of, encode_reply_of,
 };
 pub use crate::actor::context::Context;
-pub use crate::actor::durable::{HasSavedField, SavedField, encode_field, load_field};
+pub use crate::actor::durable::{HasSavedField, SavedField, Stateful, encode_field, load_field};
 pub use crate::actor::handler::Handler;
 pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::raw_ref::RawRef;
@@ -37,31 +37,34 @@ pub use crate::actor::request::{
     ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,
 };
 pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
-pub use crate::actor::start::start_error::StartError;
+pub use crate::actor::start::start_error::{SpecProblem, StartError};
 pub use crate::actor::turn::error_text::ErrorFormats;
 pub use crate::actor::turn::{
     ErrorFinder, HasErrorFinder, PlainReply, ReplyType, end_inline_method, end_port_method,
     no_error, watch_port,
 };
-pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
+pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::Info;
 pub use crate::header::monitor::Down;
 pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
+pub use crate::message::arguments::{
+    Argument, Arguments, decode, decode_reply, encode, encode_reply,
+};
+pub use crate::message::body::{Body, DecodeError, EncodeError, FrameBuf};
 pub use crate::message::codec::Native;
 pub use crate::message::schema::*;
-pub use crate::message::{
-    Archive, Archived, Argument, Arguments, Body, Bytes, DecodeError, EncodeError, FrameBuf,
-    IntoArchived, Message, Text, decode, decode_reply, encode, encode_reply, shape,
-};
-pub use crate::supervision::{
-    Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,
-};
+pub use crate::message::slices::{Bytes, Text};
+pub use crate::message::{Archive, Archived, IntoArchived, Message};
+pub use crate::supervision::flags::{AutoShutdown, Flags, Strategy};
+pub use crate::supervision::spec::{Children, Supervisor, SupervisorMessage, SupervisorSpec};
 #[cfg(feature = "test-util")]
 pub use crate::world::hooks;
 
-// Kept because programs that were written for version 0.1.2 import it from here.
-pub use crate::storage::RowStore;
+/// The hashes that identify the structure of a type.
+pub mod shape {
+    pub use crate::message::shape::*;
+}
 
 /// Lets a [`Simulation`](crate::testing::Simulation) control the clocks and the random numbers of
 /// this program. Write it once in a test binary, outside of any function.

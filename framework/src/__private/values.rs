@@ -145,7 +145,7 @@ impl<M: HasArgument<INDEX>, const INDEX: usize> Argument for ArgumentOf<M, INDEX
 #[diagnostic::on_unimplemented(
     message = "`{T}` cannot travel between nodes",
     label = "write `#[actor(local)]` on the impl if no other node calls it",
-    note = "otherwise, annotate your own types with `#[message]`; a type parameter needs the bound `quorate::Encodable`"
+    note = "otherwise, annotate your own types with `#[message]`; a type parameter needs the bound `quorate::message::Encodable`"
 )]
 pub trait ValueEncoding<T> {
     type Archived: Portable + for<'c> CheckBytes<HighValidator<'c, Error>>;

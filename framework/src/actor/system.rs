@@ -214,7 +214,7 @@ impl System {
         self.0.refused_methods.lock().insert(method);
     }
 
-    /// Runs a function that [reads a saved state](crate::StoredState::read). Refs in the state are
+    /// Runs a function that [reads a saved state](crate::durable::StoredState::read). Refs in the state are
     /// decoded for use in this system.
     pub fn read_saved<T>(&self, read: impl FnOnce() -> T) -> T {
         Form::Saved.scope(|| self.clone().receive(read))

@@ -10,7 +10,7 @@
 //! throttle       how many new calls a caller's node sends after refusals
 //! ```
 //! A *name* stands for one singleton, or for all keyed actors that are registered under that name.
-//! Only an actor whose [lease](crate::Lease) has an [`AdmissionQueue`] takes part.
+//! Only an actor whose [lease](crate::durable::Lease) has an [`AdmissionQueue`] takes part.
 
 mod actor;
 mod backlog;

@@ -51,6 +51,7 @@ impl Default for Shutdown {
 /// The wait doubles from `min` to `max` with each restart within the supervisor's period. Jitter
 /// shortens it by a random amount, so that children that failed together do not restart together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Backoff {
     /// The wait before the first restart.
     pub min: Duration,
@@ -105,7 +106,7 @@ pub struct Policy {
     pub restart: Restart,
     /// How the supervisor stops the actor.
     pub shutdown: Shutdown,
-    /// The greatest number of waiting messages, from 1 to [`MAILBOX_MAX`](crate::MAILBOX_MAX).
+    /// The greatest number of waiting messages, from 1 to [`MAILBOX_MAX`](crate::sending::MAILBOX_MAX).
     pub mailbox: usize,
     /// The wait before a restart. The default is none, as in OTP.
     pub backoff: Option<Backoff>,

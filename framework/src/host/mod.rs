@@ -12,7 +12,7 @@
 //!
 //! # The framework promises
 //!
-//! - An actor with a [`Lease`](crate::Lease) begins no handler, and sends no message or reply, once
+//! - An actor with a [`Lease`](crate::durable::Lease) begins no handler, and sends no message or reply, once
 //!   that lease has run out.
 //! - Only one incarnation at a time uses the store of a spec. Its saves begin in the order in which
 //!   it makes them, and the record is loaded again after a save has failed.
@@ -27,7 +27,7 @@
 //!
 //! - A lease ends before the next holder of its name can begin, and its epoch is higher than all
 //!   earlier ones.
-//! - The host's stores keep the rules of [`StateStore`](crate::StateStore) and [`RowStore`], and
+//! - The host's stores keep the rules of [`StateStore`](crate::durable::StateStore) and [`RowStore`], and
 //!   refuse the writes of an older epoch.
 //! - The host changes a record without its actor only while no incarnation and no courier uses the
 //!   store. It does so through the functions here, and never reads the packed bytes itself.
@@ -133,7 +133,7 @@ pub use self::calls::{
 };
 pub use crate::__private::HasMethods;
 pub use crate::actor::durable::once::{EncodedCall, FailedCall};
-pub use crate::message::Body;
+pub use crate::message::body::{Body, EncodeError};
 #[cfg(feature = "from-json")]
 pub use crate::message::schema::JsonError;
 pub use crate::message::schema::{
@@ -163,6 +163,16 @@ pub use crate::runtime::erased::erased;
 pub use crate::runtime::lock::{Mutex, RwLock};
 pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work, trim_heap};
 pub use crate::runtime::private_files::{create_private_dirs, private_file};
+
+// Bounds and parts of public signatures that no program has to name.
+pub use crate::actor::durable::{DurableMessage, MethodTaking, Stateful};
+pub use crate::actor::refs::raw_ref::RawRef;
+pub use crate::actor::{ActorHandle, Addressable};
+pub use crate::header::policy::Policy;
+pub use crate::remote::node_table::NodeFinder;
+pub use crate::remote::refs::ActorAddress;
+pub use crate::remote::transport::peer_check::SessionTerms;
+pub use crate::storage::{ClockFuture, WallClock};
 
 // The texts of errors.
 pub use crate::runtime::private_text::PrivateText;

@@ -33,7 +33,7 @@ const _: () = {
 };
 
 /// Returns the fingerprint. It is the same in all builds that can read each other's archives.
-pub fn format() -> u32 {
+pub(crate) fn format() -> u32 {
     static FORMAT: OnceLock<u32> = OnceLock::new();
     *FORMAT.get_or_init(|| {
         let sample = (

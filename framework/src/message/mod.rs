@@ -23,25 +23,25 @@
 //! | `shape`, `fingerprint` | Hashes by which two versions of a program are told apart |
 
 mod archive;
-mod arguments;
-mod body;
+pub(crate) mod arguments;
+pub(crate) mod body;
 pub(crate) mod codec;
-pub mod fingerprint;
+pub(crate) mod fingerprint;
 pub(crate) mod form;
 mod impls;
 pub(crate) mod schema;
-pub mod shape;
-mod slices;
+pub(crate) mod shape;
+pub(crate) mod slices;
 mod storable;
 #[cfg(test)]
 mod tests;
 
 pub use self::archive::{Archive, IntoArchived};
-pub use self::arguments::{Argument, Arguments, decode, decode_reply, encode, encode_reply};
-pub(crate) use self::body::TooLong;
-pub use self::body::{Body, DecodeError, EncodeError, FrameBuf};
+pub(crate) use self::arguments::{Argument, Arguments, decode_reply, encode, encode_reply};
+pub use self::body::DecodeError;
+pub(crate) use self::body::{Body, EncodeError, FrameBuf, TooLong};
 pub use self::codec::Encodable;
-pub use self::slices::{Bytes, Text};
+pub(crate) use self::slices::{Bytes, Text};
 pub use self::storable::Storable;
 
 use rkyv::api::high::{HighDeserializer, HighSerializer, HighValidator};

@@ -3,6 +3,7 @@
 
 use rkyv::util::AlignedVec;
 
+use super::arguments::decode;
 use super::*;
 
 fn body<T: Arguments>(arguments: &T) -> Body {

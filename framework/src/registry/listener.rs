@@ -36,12 +36,12 @@ pub enum RegistryEvent<A: Actor, K, V> {
         actor: ActorRef<A>,
     },
     /// This many events were dropped at this point, because [`LISTENER_MAX`] events were already
-    /// waiting. Read the present registrations with [`Registry::select`](crate::Registry::select).
+    /// waiting. Read the present registrations with [`Registry::select`](crate::registry::Registry::select).
     Missed(u64),
 }
 
 /// Receives the events of a registry, from the call of
-/// [`Registry::listen`](crate::Registry::listen) until the listener is dropped.
+/// [`Registry::listen`](crate::registry::Registry::listen) until the listener is dropped.
 ///
 /// Up to [`LISTENER_MAX`] events wait for it. Further events are dropped, and a
 /// [`RegistryEvent::Missed`] stands in their place.

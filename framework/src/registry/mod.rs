@@ -32,8 +32,6 @@ use crate::actor::Actor;
 use crate::actor::cell::exit_hooks::IncarnationId;
 use crate::actor::context::Context;
 use crate::actor::refs::actor_ref::ActorRef;
-#[doc(no_inline)]
-pub use crate::actor::refs::names::Name;
 use crate::runtime::machine::parallelism;
 
 /// The kind of a [`Registry`]: [`Unique`] or [`Duplicate`] keys.
@@ -299,7 +297,3 @@ impl<A: Actor, K, V, U: Keys> fmt::Debug for Registry<A, K, V, U> {
         write!(f, "Registry({})", A::NAME)
     }
 }
-
-/// The former name of [`RegistryListener`].
-#[deprecated(note = "renamed to `RegistryListener`")]
-pub type Listener<A, K, V> = RegistryListener<A, K, V>;

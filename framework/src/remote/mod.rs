@@ -70,7 +70,6 @@
 //! # Implementation
 //!
 //! ```text
-//! wire_format         the specification: bytes, and the rules of a session
 //! connect, listener   connecting and accepting
 //! peer                looking up actors on another node
 //! refs, node_table    refs in messages, and the sessions through which they reach their actors
@@ -94,40 +93,31 @@ mod driver;
 mod listener;
 pub(crate) mod node_table;
 mod peer;
+#[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 mod protocol;
 pub(crate) mod refs;
 mod streams;
 pub(crate) mod tick;
-mod transport;
+pub(crate) mod transport;
+#[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 mod wire;
-/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
-#[doc(hidden)]
-pub mod wire_format;
-
 pub use self::connect::{ConnectError, ConnectOptions};
 pub use self::driver::busy_poll::BUSY_POLL;
 pub use self::driver::open_session::{CLOSE_TIMEOUT, FLUSH_TIMEOUT};
-#[allow(deprecated)]
-pub use self::driver::reader::FULL_MAILBOX_TIMEOUT;
 pub use self::listener::{BindError, HANDSHAKES_MAX, ListenOptions, Listener, ServeError};
-pub use self::node_table::{NodeFinder, SESSIONS_MAX};
+pub use self::node_table::SESSIONS_MAX;
 pub use self::peer::{LOOKUP_TIMEOUT, LookupError, Peer};
-pub use self::protocol::session::{CloseReason, Heartbeat};
-pub use self::refs::ActorAddress;
-#[doc(hidden)]
-pub use self::transport::peer_check::SessionTerms;
+pub use self::protocol::session::{CALLS_MAX, CloseReason, Heartbeat, LOOKUPS_MAX, MONITORS_MAX};
 pub use self::transport::peer_check::{PeerCheck, PeerInfo};
 #[cfg(feature = "tls")]
 pub use self::transport::tls::{Pem, Tls, TlsError};
-pub use self::wire::handshake::HelloError;
-pub use crate::header::ref_name::RefName;
-
-/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
+pub use self::wire::frame::{ARCHIVE_BYTES_MAX, DETAIL_BYTES_MAX, NAME_BYTES_MAX};
+pub use self::wire::handshake::{HelloError, LABEL_BYTES_MAX};
+pub use self::wire::outgoing::{ANSWER_BYTES_MAX, OUTGOING_BYTES_MAX};
+// The tests of the repository speak the protocol themselves.
+#[cfg(feature = "mutations")]
 #[doc(hidden)]
 pub use self::{
     protocol::session,
     wire::{code, frame, handshake, incoming, outgoing},
 };
-/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
-#[doc(hidden)]
-pub use crate::message::{fingerprint, shape};

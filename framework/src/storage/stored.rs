@@ -85,7 +85,7 @@ impl StoredState {
     }
 
     /// Returns the state as JSON, by the schema that was saved with it. `None` if there is no state
-    /// or no schema, or if the type contains a hand-written [`Message`](crate::Message).
+    /// or no schema, or if the type contains a hand-written [`Message`](crate::message::Message).
     pub fn to_json(&self) -> Option<String> {
         let data = self.data()?;
         data.writer()?.json(data.bytes).ok()

@@ -8,7 +8,7 @@ use crate::actor::turn::{ActorEnd, METHOD_ENDED, TurnFacts};
 use crate::header::exit::ExitReason;
 use crate::runtime::private_text::PrivateText;
 
-/// The reason why a [`Subscription`](crate::Subscription) has ended, or has not begun. The events
+/// The reason why a [`Subscription`](crate::streams::Subscription) has ended, or has not begun. The events
 /// before it have arrived once and in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -21,7 +21,7 @@ pub enum SubscriptionError {
     /// The position belongs to another history, because the actor was forgotten, has expired, or
     /// was restored from a backup. Discard what you have built from its events, and subscribe anew.
     Replaced,
-    /// The method has returned [`Events::refused`](crate::Events::refused) with this text, or has
+    /// The method has returned [`Events::refused`](crate::streams::Events::refused) with this text, or has
     /// called [`fail`](crate::Context::fail).
     Refused(String),
     /// The actor cannot read the next event from its table.

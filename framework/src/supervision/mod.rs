@@ -125,6 +125,7 @@ pub(crate) mod client;
 pub(crate) mod driver;
 mod dynamic;
 mod error;
+pub(crate) mod flags;
 mod given_up;
 mod intensity;
 mod partition;
@@ -132,88 +133,30 @@ pub(crate) mod pool;
 pub(crate) mod request;
 pub(crate) mod root;
 mod server;
-mod spec;
+pub(crate) mod spec;
 pub(crate) mod state;
 mod tasks;
 pub(crate) mod tree;
 pub(crate) mod unclean_exits;
-
-/// Hidden, but released. `.ci/public-items` looks for these words, and guards such paths.
-#[doc(hidden)]
-pub mod rules {}
 
 use std::time::Duration;
 
 pub use self::child_info::{ChildCounts, ChildInfo, ChildStatus};
 pub use self::dynamic::{DynamicSupervisor, DynamicSupervisorHandle};
 pub use self::error::{ChildError, RestartError};
+pub(crate) use self::flags::{AutoShutdown, Flags, Strategy};
 pub use self::given_up::{GIVEN_UP_MAX, GivenUp, GivenUpWatch};
 pub use self::partition::{PartitionSupervisor, PartitionSupervisorHandle};
-pub use self::spec::{Children, Dynamic, Supervisor, SupervisorMessage, SupervisorSpec};
+pub use self::spec::SupervisorSpec;
+pub(crate) use self::spec::{Supervisor, SupervisorMessage};
 pub use self::tasks::{
     LinkedTask, Task, TaskError, TaskStream, TaskSupervisor, TaskSupervisorHandle,
 };
 pub use self::unclean_exits::{ShutdownReport, UNCLEAN_EXITS_MAX, UncleanExit};
 pub use crate::actor::start::child::ChildKind;
-pub use crate::actor::start::start_error::SpecProblem;
 
 /// The default number of restarts that a supervisor allows within [`DEFAULT_PERIOD`] (Elixir: 3).
 pub const DEFAULT_INTENSITY: u32 = 3;
 
 /// The default period of the restart intensity (5 s).
 pub const DEFAULT_PERIOD: Duration = Duration::from_secs(5);
-
-/// The children that a supervisor restarts when one of them ends.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub enum Strategy {
-    /// Restarts the child that ended. The default.
-    #[default]
-    OneForOne,
-    /// Restarts all children: they stop in reverse order, then start in order.
-    OneForAll,
-    /// Restarts the child that ended and those declared after it: they stop in reverse order, then
-    /// start in order.
-    RestForOne,
-}
-
-/// Whether the end of significant children ends the supervisor (OTP: auto_shutdown).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub enum AutoShutdown {
-    /// Never, and no child may be significant. The default.
-    #[default]
-    Never,
-    /// The supervisor ends when any significant child has ended by itself and is not restarted.
-    AnySignificant,
-    /// The supervisor ends when the last significant child has ended by itself and is not
-    /// restarted.
-    AllSignificant,
-}
-
-/// The settings of a supervisor, as `#[supervisor(...)]` writes them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Flags {
-    /// The children to restart when one of them ends.
-    pub strategy: Strategy,
-    /// The number of restarts allowed within the period. One more ends the supervisor.
-    pub intensity: u32,
-    /// The period of the intensity, more than zero.
-    pub period: Duration,
-    /// Whether the end of significant children ends the supervisor.
-    pub auto_shutdown: AutoShutdown,
-}
-
-impl Flags {
-    /// one_for_one, 3 restarts in 5 s, no automatic shutdown.
-    pub const DEFAULT: Self = Self {
-        strategy: Strategy::OneForOne,
-        intensity: DEFAULT_INTENSITY,
-        period: DEFAULT_PERIOD,
-        auto_shutdown: AutoShutdown::Never,
-    };
-}
-
-impl Default for Flags {
-    fn default() -> Self {
-        Self::DEFAULT
-    }
-}

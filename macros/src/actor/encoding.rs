@@ -45,7 +45,7 @@ pub(super) fn bounds(actor: &Actor) -> Vec<WherePredicate> {
         // the macro cannot see. So parameters without a visible bound are included too.
         let parts = types::owned_parts(ty).into_iter();
         for bounded in declared.chain(parts.filter(|it| is_parameter(it, generics)).cloned()) {
-            let bound = parse_quote!(#bounded: ::quorate::Encodable);
+            let bound = parse_quote!(#bounded: ::quorate::message::Encodable);
             if !bounds.contains(&bound) {
                 bounds.push(bound);
             }

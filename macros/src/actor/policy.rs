@@ -73,13 +73,13 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
 
         #(#cfgs)*
         #[allow(clippy::needless_update)]
-        impl #generics ::quorate::ActorPolicy for #ident #arguments
+        impl #generics ::quorate::__private::ActorPolicy for #ident #arguments
         where
             #(#bounds,)*
             #is_static
             #ident #arguments: for<'__any> ::quorate::__private::ActorMovesBetweenThreads<'__any>,
         {
-            const POLICY: ::quorate::Policy = ::quorate::Policy { #(#names: #values,)* ..::quorate::Policy::DEFAULT };
+            const POLICY: ::quorate::__private::Policy = ::quorate::__private::Policy { #(#names: #values,)* ..::quorate::__private::Policy::DEFAULT };
             #says_permanent
             #constant
         }

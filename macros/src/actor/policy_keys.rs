@@ -1,6 +1,6 @@
 //! The keys of a policy, which `#[actor(...)]` on a type and `#[child(...)]` both take.
 //!
-//! Each key is a field of `quorate::Policy`. Programs build that struct with struct literals, so a
+//! Each key is a field of `quorate::__private::Policy`. Programs build that struct with struct literals, so a
 //! new key that adds a field to it would be a breaking change.
 
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use crate::attr::{Arg, duration_tokens};
 use crate::diag::Problems;
 
 /// All keys, in the order in which errors list them. Each sets the field of its name in
-/// `quorate::Policy`, except for `jitter`, which is a part of the back-off.
+/// `quorate::__private::Policy`, except for `jitter`, which is a part of the back-off.
 const KEYS: &[(&str, Affects, Reader)] = &[
     ("restart", Affects::Lifecycle, restart),
     ("shutdown", Affects::Lifecycle, shutdown),
@@ -79,7 +79,7 @@ impl Policy {
         }
     }
 
-    /// Returns the values that are set, each with the name of its field in `quorate::Policy`.
+    /// Returns the values that are set, each with the name of its field in `quorate::__private::Policy`.
     pub(crate) fn settings(&self) -> impl Iterator<Item = (Ident, TokenStream)> {
         let mut fields = self.0.clone();
         let jitter = fields.remove("jitter").map(|it| quote!(.jitter(#it)));
@@ -104,18 +104,18 @@ fn idle_time(arg: &Arg, problems: &mut Problems) -> Option<TokenStream> {
 fn restart(arg: &Arg, problems: &mut Problems) -> Option<TokenStream> {
     let word = arg.word(&["permanent", "transient", "temporary"], problems)?;
     Some(match word.to_string().as_str() {
-        "transient" => quote!(::quorate::Restart::Transient),
-        "temporary" => quote!(::quorate::Restart::Temporary),
-        _ => quote!(::quorate::Restart::Permanent),
+        "transient" => quote!(::quorate::lifecycle::Restart::Transient),
+        "temporary" => quote!(::quorate::lifecycle::Restart::Temporary),
+        _ => quote!(::quorate::lifecycle::Restart::Permanent),
     })
 }
 
 fn inline_calls(arg: &Arg, problems: &mut Problems) -> Option<TokenStream> {
     let word = arg.word(&["auto", "on", "off"], problems)?;
     Some(match word.to_string().as_str() {
-        "on" => quote!(::quorate::InlineCalls::On),
-        "off" => quote!(::quorate::InlineCalls::Off),
-        _ => quote!(::quorate::InlineCalls::Auto),
+        "on" => quote!(::quorate::sending::InlineCalls::On),
+        "off" => quote!(::quorate::sending::InlineCalls::Off),
+        _ => quote!(::quorate::sending::InlineCalls::Auto),
     })
 }
 
@@ -124,10 +124,10 @@ fn shutdown(arg: &Arg, problems: &mut Problems) -> Option<TokenStream> {
         match arg.duration_or_word(&["kill", "infinity"], problems)? {
             Ok(duration) => {
                 let duration = duration_tokens(duration);
-                quote!(::quorate::Shutdown::After(#duration))
+                quote!(::quorate::lifecycle::Shutdown::After(#duration))
             }
-            Err(word) if word == "kill" => quote!(::quorate::Shutdown::Kill),
-            Err(_) => quote!(::quorate::Shutdown::Infinity),
+            Err(word) if word == "kill" => quote!(::quorate::lifecycle::Shutdown::Kill),
+            Err(_) => quote!(::quorate::lifecycle::Shutdown::Infinity),
         },
     )
 }
@@ -135,7 +135,7 @@ fn shutdown(arg: &Arg, problems: &mut Problems) -> Option<TokenStream> {
 fn backoff(arg: &Arg, problems: &mut Problems) -> Option<TokenStream> {
     let (min, max) = arg.range(problems)?;
     let (min, max) = (duration_tokens(min), duration_tokens(max));
-    Some(quote!(::quorate::Backoff::new(#min, #max)))
+    Some(quote!(::quorate::lifecycle::Backoff::new(#min, #max)))
 }
 
 fn jitter(arg: &Arg, problems: &mut Problems) -> Option<TokenStream> {

@@ -69,7 +69,7 @@ impl StateTypes {
         (!older.is_empty()).then(|| {
             quote! {
                 fn read_older(
-                    __saved: &::quorate::StoredState,
+                    __saved: &::quorate::durable::StoredState,
                 ) -> ::core::option::Option<::core::result::Result<#own, ::quorate::__private::DecodeError>> {
                     ::core::option::Option::None #(#reads)*
                 }
@@ -173,7 +173,7 @@ impl SavedField {
             const _: () = {
                 impl #params #ident #arguments #clause { #only_one }
 
-                impl #params ::quorate::Stateful<#own> for #ident #arguments #clause { #read_older }
+                impl #params ::quorate::__private::Stateful<#own> for #ident #arguments #clause { #read_older }
 
                 impl #params ::quorate::__private::HasSavedField<#own> for #ident #arguments #clause {
                     fn first_state() -> #own { #default }

@@ -82,7 +82,7 @@ impl Parts {
             quote!(const SHAPE: u64 = __quorate::shape_of(#schema, &[#(#shapes),*]);)
         } else {
             quote! {
-                const SHAPE: u64 = __quorate::shape_of(<Self as ::quorate::Message>::SCHEMA, &[#(#shapes),*]);
+                const SHAPE: u64 = __quorate::shape_of(<Self as ::quorate::message::Message>::SCHEMA, &[#(#shapes),*]);
                 const SCHEMA: &'static __quorate::Schema = #schema;
             }
         };
@@ -93,10 +93,10 @@ impl Parts {
                 use ::quorate::__private::{self as __quorate, NoShape as _};
 
                 #[automatically_derived]
-                impl #parameters ::quorate::Message for #ident #arguments #bounds { #constants }
+                impl #parameters ::quorate::message::Message for #ident #arguments #bounds { #constants }
 
                 #[automatically_derived]
-                impl #parameters ::quorate::Encodable for #ident #arguments #bounds {
+                impl #parameters ::quorate::message::Encodable for #ident #arguments #bounds {
                     type Codec = __quorate::Native;
                 }
             };
@@ -186,12 +186,12 @@ impl Parts {
         if is_generic && is_serde {
             self.require(&quote!(#ty: __quorate::FieldType<#encoding>));
         } else if is_generic && cfgs.is_empty() {
-            self.require(&quote!(#ty: ::quorate::Encodable));
+            self.require(&quote!(#ty: ::quorate::message::Encodable));
         } else if is_generic {
             // A bound cannot have a `#[cfg]`, and the field's type may exist only under it.
             for parameter in self.generics.clone().type_params().map(|it| &it.ident) {
                 if types::mentions(ty.to_token_stream(), parameter) {
-                    self.require(&quote!(#parameter: ::quorate::Encodable));
+                    self.require(&quote!(#parameter: ::quorate::message::Encodable));
                 }
             }
         } else if types::advice(ty).is_some() {

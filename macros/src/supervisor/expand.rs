@@ -57,7 +57,7 @@ fn handle(supervisor: &Supervisor) -> TokenStream {
         #[derive(::core::clone::Clone)]
         #vis struct #handle #where_actors {
             #(#fields,)*
-            __raw: ::quorate::RawRef<#ident>,
+            __raw: ::quorate::__private::RawRef<#ident>,
         }
     }
 }
@@ -145,7 +145,7 @@ fn add(child: &Child) -> TokenStream {
             #(#max_children)*
             let mut __spec = __spec;
             #(#overrides)*
-            ::quorate::supervision::Children::add(__children, #id, __spec)?
+            ::quorate::__private::Children::add(__children, #id, __spec)?
         }
     }
 }
@@ -175,26 +175,26 @@ fn implementation(supervisor: &Supervisor) -> TokenStream {
         const _: () = {
             #(#checks)*
 
-            impl ::quorate::ActorHandle<#ident> for #handle #where_actors {
-                fn from_raw(__raw: ::quorate::RawRef<#ident>) -> Self {
-                    let #pattern = ::quorate::RawRef::children(&__raw);
+            impl ::quorate::__private::ActorHandle<#ident> for #handle #where_actors {
+                fn from_raw(__raw: ::quorate::__private::RawRef<#ident>) -> Self {
+                    let #pattern = ::quorate::__private::RawRef::children(&__raw);
                     Self { __raw, #(#names: #refs),* }
                 }
 
-                fn raw(&self) -> &::quorate::RawRef<#ident> {
+                fn raw(&self) -> &::quorate::__private::RawRef<#ident> {
                     &self.__raw
                 }
             }
 
-            impl ::quorate::supervision::Supervisor for #ident #where_actors {
-                const FLAGS: ::quorate::supervision::Flags = #flags;
+            impl ::quorate::__private::Supervisor for #ident #where_actors {
+                const FLAGS: ::quorate::__private::Flags = #flags;
             }
 
             impl ::quorate::Actor for #ident #where_actors {
-                type Message = ::quorate::supervision::SupervisorMessage;
-                type Envelope = ::quorate::supervision::SupervisorMessage;
+                type Message = ::quorate::__private::SupervisorMessage;
+                type Envelope = ::quorate::__private::SupervisorMessage;
                 type Handle = #handle;
-                const POLICY: ::quorate::Policy = ::quorate::Policy::DEFAULT;
+                const POLICY: ::quorate::__private::Policy = ::quorate::__private::Policy::DEFAULT;
                 const NAME: &'static str = ::core::concat!(::core::env!("CARGO_PKG_NAME"), #wire_name);
                 const WIRE: ::core::option::Option<::quorate::__private::ActorWire<Self>> = ::core::option::Option::None;
 
@@ -213,7 +213,7 @@ fn implementation(supervisor: &Supervisor) -> TokenStream {
                 }
 
                 fn port(__message: &mut Self::Message) -> &mut dyn ::quorate::__private::Port {
-                    ::quorate::supervision::SupervisorMessage::port(__message)
+                    ::quorate::__private::SupervisorMessage::port(__message)
                 }
             }
         };
@@ -223,11 +223,11 @@ fn implementation(supervisor: &Supervisor) -> TokenStream {
 fn flags(supervisor: &Supervisor) -> TokenStream {
     let strategy = supervisor.strategy.as_ref().map(|strategy| {
         let strategy = camel(strategy);
-        quote!(strategy: ::quorate::supervision::Strategy::#strategy,)
+        quote!(strategy: ::quorate::__private::Strategy::#strategy,)
     });
     let auto_shutdown = supervisor.auto_shutdown.as_ref().map(|auto_shutdown| {
         let auto_shutdown = camel(auto_shutdown);
-        quote!(auto_shutdown: ::quorate::supervision::AutoShutdown::#auto_shutdown,)
+        quote!(auto_shutdown: ::quorate::__private::AutoShutdown::#auto_shutdown,)
     });
     let intensity = supervisor
         .intensity
@@ -237,7 +237,7 @@ fn flags(supervisor: &Supervisor) -> TokenStream {
         let period = duration_tokens(period);
         quote!(period: #period,)
     });
-    quote!(::quorate::supervision::Flags { #strategy #intensity #period #auto_shutdown ..::quorate::supervision::Flags::DEFAULT })
+    quote!(::quorate::__private::Flags { #strategy #intensity #period #auto_shutdown ..::quorate::__private::Flags::DEFAULT })
 }
 
 /// Turns a value such as `one_for_all` into the variant `OneForAll`.

@@ -6,8 +6,8 @@ use std::time::Duration;
 use metrics::{describe_gauge, gauge};
 
 use crate::id::name_of;
-use crate::replica::Role;
 use crate::report::Status;
+use quorate_protocol::controller::Role;
 
 use super::node::AdminNode;
 

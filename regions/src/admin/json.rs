@@ -11,8 +11,8 @@ use crate::config::SurvivalGoal;
 use crate::format::FormatVersion;
 use crate::id::RegionName;
 use crate::lease::{RegionReport, SettleProgress};
-use crate::replica::Role;
 use crate::report::{Move, Status};
+use quorate_protocol::controller::Role;
 
 /// See [`Status`].
 #[derive(Serialize, Deserialize)]

@@ -6,8 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::durable::StoredState;
 use quorate::host::retry_unsent;
-use quorate::{CallError, StoredState, System, message};
+use quorate::{CallError, System, message};
 use serde::{Deserialize, Serialize};
 
 use crate::hosting::{

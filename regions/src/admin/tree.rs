@@ -2,8 +2,9 @@
 
 use std::cmp::Reverse;
 
+use quorate::Actor as _;
+use quorate::lifecycle::{Tree, TreeNode};
 use quorate::supervision::{ChildKind, ChildStatus};
-use quorate::{Actor as _, Tree, TreeNode};
 
 use crate::sharding::Shard;
 

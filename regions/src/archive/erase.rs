@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use tokio::time::{Instant, sleep};
 
 use super::arguments::EraseArguments;

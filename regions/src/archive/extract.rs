@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use quorate::host::{EntryReader, SpaceEntries};
 use tempfile::SpooledTempFile;
 use tokio::time::Instant;

@@ -12,7 +12,7 @@ use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use serde::{Deserialize, Serialize};
 
 use crate::access::{AuditedAction, Right};

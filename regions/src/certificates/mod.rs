@@ -31,7 +31,7 @@ pub(crate) use credential::ACTOR_NAME_BYTES_MAX;
 pub(crate) use expiry::expiry_problem;
 #[cfg(feature = "cli")]
 pub(crate) use expiry::near_end;
-pub use files::CertificatesError;
+pub(crate) use files::CertificatesError;
 use files::WatchedFiles;
 #[cfg(feature = "cli")]
 pub(crate) use files::issue_credential;

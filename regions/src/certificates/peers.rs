@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use quorate::remote::{PeerInfo, SessionTerms};
+use quorate::host::SessionTerms;
+use quorate::remote::PeerInfo;
 
 use crate::access::{
     ANONYMOUS, AccessRole, AuditedAction, CredentialUse, REREAD_INTERVAL, RoleGrant, WatchedAccess,

@@ -1,7 +1,8 @@
 //! `quorate check`: describes the cluster that a valid configuration file defines.
 
 use super::{Exit, rights};
-use crate::config::{Config, SingletonScope, SurvivalGoal};
+use crate::config::{Config, SurvivalGoal};
+use crate::id::SingletonScope;
 use crate::terminal::Printer;
 
 pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {

@@ -12,8 +12,8 @@ use tokio::time::timeout;
 
 use crate::Config;
 use crate::admin::json::{JsonRegion, JsonStatus};
-use crate::config::HostPort;
 use crate::discovery::Contacts;
+use crate::id::HostPort;
 use crate::node::Explorer;
 use crate::report::{CHECK_NETWORK, printable};
 use crate::rpc::DISK_REPORTER;

@@ -8,7 +8,8 @@ use quorate::host::private_file;
 
 use crate::access::{AccessFile, AccessRole, RoleGrant};
 use crate::certificates::{ACTOR_NAME_BYTES_MAX, issue_credential};
-use crate::config::{Config, NodeName, ResourceName, TlsConfig};
+use crate::config::{Config, NodeName, TlsConfig};
+use crate::id::ResourceName;
 use crate::os::wall_clock;
 
 /// The longest validity of a credential, which is ten years.

@@ -75,10 +75,6 @@ impl Exit {
     }
 }
 
-/// Deprecated: the former name of `Exit`. This is a re-export, because variants cannot be imported
-/// through a type alias.
-pub use self::Exit as Outcome;
-
 /// Runs the command with the arguments and the output of this process.
 pub fn main() -> ExitCode {
     let runtime = tokio::runtime::Builder::new_multi_thread()

@@ -18,16 +18,15 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
-use quorate::host::Mutex;
-use quorate::{ActorRef, ClockFuture, WallClock};
+use quorate::ActorRef;
+use quorate::host::{ClockFuture, Mutex, WallClock};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use self::review::ClockReview;
 use self::table::{ClockSample, ClockTable, Interval};
-use crate::config::HostPort;
 use crate::discovery::Contacts;
-use crate::id::{RegionName, ResourceId};
+use crate::id::{HostPort, RegionName, ResourceId};
 use crate::mutations::Mutation;
 use crate::os::wall_clock;
 use crate::records::WallTime;

@@ -26,16 +26,22 @@ pub struct Config {
     pub node: NodeConfig,
     /// `[tls]`: how nodes prove their identity. Required if other machines can reach
     /// [`NodeConfig::listen`]. Without it, connections are neither encrypted nor checked.
+    #[doc(hidden)]
     pub tls: Option<TlsConfig>,
     /// `[admin]`: the address at which the node answers operators over HTTP. `None` for no address.
+    #[doc(hidden)]
     pub admin: Option<AdminConfig>,
     /// `[timings]`: timings of leases and elections.
+    #[doc(hidden)]
     pub timings: Timings,
     /// `[formation]`: how a region's Raft group forms.
+    #[doc(hidden)]
     pub formation: FormationConfig,
     /// `[regions.NAME]`: all regions of the cluster. A new cluster has one, or at least three.
+    #[doc(hidden)]
     pub regions: BTreeMap<RegionName, RegionConfig>,
     /// `[singletons.NAME]`: settings of singletons. A singleton without a section has the defaults.
+    #[doc(hidden)]
     pub singletons: BTreeMap<ResourceName, SingletonConfig>,
     /// The names whose sections have no `home`.
     pub(super) default_homes: BTreeSet<ResourceName>,
@@ -49,6 +55,7 @@ impl Config {
     ///
     /// Returns `None` only if a program has set `node.region` to a region that is missing from
     /// `regions`.
+    #[doc(hidden)]
     pub fn own_region(&self) -> Option<&RegionConfig> {
         self.regions.get(&self.node.region)
     }
@@ -62,6 +69,7 @@ impl Config {
     }
 
     /// Returns the settings of a singleton, or the defaults if the file does not have it.
+    #[doc(hidden)]
     pub fn singleton(&self, name: &str) -> SingletonConfig {
         self.singletons
             .get(name)

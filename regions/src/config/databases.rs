@@ -75,11 +75,13 @@ pub(super) struct DatabaseSettings {
 
 impl Config {
     /// Returns the section `[postgres]`, and the key `store` of each name.
+    #[doc(hidden)]
     pub fn stores(&self) -> &StoresConfig {
         &self.stores
     }
 
     /// Returns the section `[archive]`.
+    #[doc(hidden)]
     pub fn archive(&self) -> Option<&ArchiveConfig> {
         self.archive.as_ref()
     }

@@ -29,8 +29,10 @@
 //! home = ["us-east", "us-west"]             # in order of preference
 //! ```
 //!
-//! The fields of [`Config`] and [`StoresConfig`] document every key, its default and its bounds.
-//! [`Config::builder`] sets the same keys in Rust.
+//! [The manual][keys] lists every key, its default and its bounds. [`Config::builder`] sets the same
+//! keys in Rust.
+//!
+//! [keys]: https://docs.rs/crate/quorate/latest/source/docs/reference/configuration.md
 //!
 //! An environment variable can override each key. Its name is the key's path in capitals with
 //! underscores: `QUORATE_NODE_REGION=us-west`,
@@ -53,7 +55,7 @@
 //! - `section` encodes the settings of a region for other nodes, and `digest` hashes the settings
 //!   that must be the same on all nodes.
 //! - `builder` sets the keys from Rust, and `survival` checks the key `cluster.survive`.
-//! - `duration`, `host_port` and `words` have the types and the formats of single values.
+//! - `duration` and `words` have the types and the formats of single values.
 //! - `problem` and `problem_kind` describe mistakes, and `nearest` suggests the word that was
 //!   meant.
 //!
@@ -61,12 +63,11 @@
 
 mod builder;
 mod check;
-mod checked;
+pub(crate) mod checked;
 mod databases;
 mod digest;
 mod duration;
 mod env;
-mod host_port;
 mod key;
 mod macros;
 mod nearest;
@@ -84,29 +85,36 @@ use std::io::Read;
 use std::path::Path;
 
 pub use self::builder::{ConfigBuilder, Setting};
-pub use self::checked::Config;
+pub(crate) use self::checked::Config;
 #[cfg(feature = "admin")]
 pub(crate) use self::databases::ConfinedNames;
-pub use self::databases::StoresConfig;
 pub(crate) use self::databases::{Confinement, StoreName};
 pub(crate) use self::digest::COMMON_SECTIONS;
-pub use self::host_port::HostPort;
 #[cfg(any(feature = "admin", feature = "gateway"))]
 pub(crate) use self::nearest::nearest;
-use self::problem::Problems;
-pub use self::problem::{ConfigError, Origin, Problem};
-pub use self::problem_kind::ProblemKind;
-pub use self::schema::{
-    AdminConfig, ArchiveConfig, ClusterConfig, DiscoveryConfig, FormationConfig, NodeConfig,
-    PostgresConfig, RegionConfig, SingletonConfig, Timings, TlsConfig,
+pub use self::problem::ConfigError;
+use self::problem::{Origin, Problems};
+use self::problem_kind::ProblemKind;
+pub(crate) use self::schema::{
+    AdminConfig, ArchiveConfig, DiscoveryConfig, PostgresConfig, RegionConfig, SingletonConfig,
+    TlsConfig,
 };
+pub use self::schema::{ClusterConfig, NodeConfig};
 pub(crate) use self::section::RegionSection;
 #[cfg(test)]
 pub(crate) use self::section::StoredMethod;
-pub use self::words::{Failback, Overrun, StoreKind, SurvivalGoal};
-pub use crate::id::{
-    ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName, SingletonScope,
-};
+pub use self::words::SurvivalGoal;
+pub(crate) use self::words::{Overrun, StoreKind};
+#[doc(inline)]
+pub use crate::id::{NAME_BYTES_MAX, NodeName, RegionName};
+
+/// The types of the other sections, which only the tests of the repository name.
+#[cfg(feature = "mutations")]
+#[doc(hidden)]
+pub mod sections {
+    pub use super::schema::{DiscoveryConfig, Timings, TlsConfig};
+    pub use super::words::{Failback, Overrun, StoreKind};
+}
 
 /// Maximum size of the configuration file.
 pub const FILE_BYTES_MAX: usize = 1 << 20;

@@ -17,7 +17,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::databases::StoreName;
-use super::host_port::HostPort;
 use super::key::Key;
 use super::macros::{key, key_doc, keys, methods, section};
 use super::raw::Value;
@@ -28,7 +27,9 @@ use super::values::{
     scope, socket_addrs, store, text, voters, word,
 };
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
-use crate::id::{ClusterName, Epoch, NodeName, PlaceName, RaftGroupId, RegionName, SingletonScope};
+use crate::id::{
+    ClusterName, Epoch, HostPort, NodeName, PlaceName, RaftGroupId, RegionName, SingletonScope,
+};
 
 /// The regions of each place of one name, in order of preference.
 pub(super) type PlaceRegions = BTreeMap<PlaceName, Vec<RegionName>>;
@@ -77,7 +78,7 @@ section! {
         /// [regions]: https://docs.rs/crate/quorate/latest/source/docs/operate/regions.md
         epochs_after: Option<Epoch> = { epoch, optional, example 1099511627776 },
         /// The loss that the cluster must survive, `"node"` or `"region"`. A file that does not
-        /// allow it is refused, and the [status](crate::Status::problems) says when the running
+        /// allow it is refused, and the [status](crate::operating::Status::problems) says when the running
         /// cluster would not survive it. Without this key nothing is checked.
         survive: Option<SurvivalGoal> = { goal, optional },
         /// Whether the node accepts `quorate restore`.

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::host_port::HostPort;
 use super::schema::{DiscoveryConfig, RegionConfig};
 use crate::format;
+use crate::id::HostPort;
 
 /// How the nodes of a region are found and recognised.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,13 +8,14 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use super::duration::parse;
-use super::host_port::{HostPort, is_host_name};
 use super::problem_kind::ProblemKind;
 use super::raw::Value;
 use super::read::Field;
 use super::schema::PlaceRegions;
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
-use crate::id::{Epoch, NameError, NodeName, RaftGroupId, RegionName, SingletonScope};
+use crate::id::{
+    Epoch, HostPort, NameError, NodeName, RaftGroupId, RegionName, SingletonScope, is_host_name,
+};
 
 pub(super) fn boolean(field: &Field) -> Option<bool> {
     let found = match &field.raw.value {

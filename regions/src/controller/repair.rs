@@ -1,137 +1,110 @@
-//! Decides whether a node with damaged files repairs itself, and explains any obstacle to
-//! operators.
-//!
-//! A repair gives up the node's replica, so it needs a proof that the Raft group can do without
-//! that replica. The proof is a new replica id, which the leader assigns by a committed entry.
+//! Closes a replica that has found damage, checks its files again, and sets damaged files aside.
 
-use std::time::Duration;
+use std::sync::Arc;
 
-use crate::id::{RaftGroupId, RaftId, RegionName};
-use crate::lease::Time;
+use metrics::{describe_gauge, gauge};
+use quorate::host::spawn_disk_work;
+
+use crate::formation::{DiskId, FormationState};
+use crate::id::{RaftGroupId, RaftId};
 use crate::mutations::Mutation;
+use crate::os::random;
+use crate::replica::{CheckedDir, Damage, DamagedDir, StartError};
+use quorate_protocol::controller::ControllerNote;
+use quorate_protocol::controller::FormationStart;
+use quorate_protocol::controller::{DamageFacts, RepairObstacle};
 
-/// The time after a repair during which new damage is not repaired. A disk with repeated damage is
-/// failing, and each repair would make the region copy all its records again.
-const REPAIR_INTERVAL_MIN: Duration = Duration::from_hours(24);
-/// How long the node waits for a proof before it tells the operator of other ways to repair it.
-const PATIENCE: Duration = Duration::from_secs(10);
+use super::log::log;
+use super::{ControllerDriver, disk_failed, formation_start};
 
-/// The facts about a damaged data directory.
-pub(super) struct DamageFacts {
-    /// The part that is damaged.
-    pub(super) what: String,
-    /// The group of the damaged replica, if that is known.
-    pub(super) group: Option<RaftGroupId>,
-    /// The time since the last repair of this directory.
-    pub(super) since_repair: Option<Duration>,
-}
+const DAMAGE_TIME: &str = "quorate_replica_damage_time_seconds";
 
-/// Reasons why a repair does not begin.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum RepairObstacle {
-    NoMajority,
-    SecondDamage,
-    NoRoom,
-    /// The files cannot be set aside or created, for this reason.
-    Disk(String),
-}
-
-/// The repair of this node, from the damage until the files are set aside.
-pub(super) struct PendingRepair {
-    damage: DamageFacts,
-    /// The node's region, unless it is the only one of its cluster.
-    region: Option<RegionName>,
-    found_at: Time,
-    obstacle: Option<RepairObstacle>,
-    is_reported: bool,
-    /// The proof, once it has arrived: the time at which to set the damaged files aside, the Raft
-    /// group, and the new replica id.
-    proof: Option<(Time, RaftGroupId, RaftId)>,
-}
-
-impl PendingRepair {
-    pub(super) fn new(now: Time, region: Option<RegionName>, damage: DamageFacts) -> Self {
-        let is_second = damage
-            .since_repair
-            .is_some_and(|it| it < REPAIR_INTERVAL_MIN)
-            && !Mutation::RepairsAgainAndAgain.is_planted();
-        Self {
-            damage,
-            region,
-            found_at: now,
-            obstacle: is_second.then_some(RepairObstacle::SecondDamage),
-            is_reported: false,
-            proof: None,
+impl ControllerDriver {
+    /// Closes the replica, if the node has one, and checks the data directory as a start of the
+    /// node does. Reopens the directory if it is intact, and otherwise begins a repair.
+    pub(super) async fn handle_damage(&mut self, damage: Damage) -> Result<(), StartError> {
+        self.damage.send_replace(Some(damage.stop_cause()));
+        self.progress.send_replace(None);
+        self.replica_watch = None;
+        if let Some(replica) = self.replica.send_replace(None) {
+            replica.shutdown().await;
         }
-    }
-
-    /// Returns whether a new replica id from `group` may start the repair. The id must come from
-    /// the node's own group, if that is known, because another group may lack the data that is in
-    /// the damaged files.
-    pub(super) fn accepts(&self, group: RaftGroupId) -> bool {
-        self.proof.is_none()
-            && self.obstacle != Some(RepairObstacle::SecondDamage)
-            && self.damage.group.is_none_or(|own| own == group)
-    }
-
-    /// Handles a new replica id. The repair begins at `start`.
-    pub(super) fn handle_id(&mut self, start: Time, group: RaftGroupId, id: RaftId) {
-        if self.accepts(group) {
-            self.proof = Some((start, group, id));
-        }
-    }
-
-    /// Returns the new replica id once, when the files must be set aside.
-    pub(super) fn poll_start(&mut self, now: Time) -> Option<(RaftGroupId, RaftId)> {
-        let (_, group, id) = self.proof.take_if(|(start, ..)| *start <= now)?;
-        Some((group, id))
-    }
-
-    pub(super) fn next_deadline(&self) -> Option<Time> {
-        self.proof.map(|(start, ..)| start)
-    }
-
-    pub(super) fn handle_obstacle(&mut self, obstacle: RepairObstacle) {
-        let obstacle = Some(obstacle);
-        self.is_reported &= self.obstacle == obstacle;
-        self.obstacle = obstacle;
-    }
-
-    /// Returns the [`problem`](Self::problem) once after each change.
-    pub(super) fn poll_report(&mut self, now: Time) -> Option<String> {
-        let is_waiting = self.obstacle.is_none() && self.proof.is_none();
-        if is_waiting && now.since(self.found_at) >= PATIENCE {
-            self.handle_obstacle(RepairObstacle::NoMajority);
-        }
-        (!std::mem::replace(&mut self.is_reported, true)).then(|| self.problem())
-    }
-
-    /// Returns a sentence with the cause and the remedy, for the log and the status.
-    pub(super) fn problem(&self) -> String {
-        let step = match &self.obstacle {
-            None => "the node tries to repair itself from the other voters".to_owned(),
-            Some(RepairObstacle::NoMajority) => format!(
-                "the node repairs itself once a majority of its region's voters runs without it. If it is the only voter, or most disks are lost, {}",
-                self.last_resort()
-            ),
-            Some(RepairObstacle::SecondDamage) => "this is the second damage within a day, so replace the disk, and start the node with an empty data directory while a majority of its region's voters runs without it".to_owned(),
-            Some(RepairObstacle::NoRoom) => "the repair needs room for a second copy of the files, so enlarge the volume".to_owned(),
-            Some(RepairObstacle::Disk(why)) => format!("the repair fails: {why}"),
-        };
-        let what = &self.damage.what;
-        format!("the data directory is damaged ({what}), and the replica has stopped; {step}")
-    }
-
-    fn last_resort(&self) -> String {
-        let Some(region) = &self.region else {
-            return "start a new cluster with empty data directories, and restore a backup"
-                .to_owned();
-        };
-        match self.damage.group {
-            Some(group) => {
-                format!("set `lost_group = \"{group}\"` in [regions.{region}] and restart it")
+        let checked = self.place.check_again(&damage).await;
+        match checked.map_err(disk_failed)? {
+            CheckedDir::Whole(dir) => {
+                log(ControllerNote::HarmlessDamage(damage.what.to_string()));
+                self.show_damage_time();
+                self.damage.send_replace(None);
+                let start = formation_start(&dir);
+                self.controller.handle_reopened(self.clock.now(), start);
+                self.dir = Some(*dir);
+                self.read_contacts();
             }
-            None => "restart it with an empty data directory, and set the `lost_group` that its log then names".to_owned(),
+            CheckedDir::Damaged(dir) => self.begin_repair(dir),
         }
+        Ok(())
+    }
+
+    pub(super) fn begin_repair(&mut self, dir: DamagedDir) {
+        self.show_damage_time();
+        if Mutation::RepairsWithoutProof.is_planted() {
+            drop(dir.begin_anew(None));
+        }
+        let facts = DamageFacts {
+            what: dir.what.clone(),
+            group: dir.group,
+            // Use the absolute difference. Otherwise a clock that was set back would forbid repairs
+            // until it has caught up with the time of the last repair.
+            since_repair: dir.repaired_at.map(|at| at.abs_diff(self.wall_time())),
+        };
+        let now = self.clock.now();
+        self.controller.handle_damaged(now, facts, unformed_start());
+        self.damaged_dir = Some(Arc::new(dir));
+        self.read_contacts();
+    }
+
+    /// Sets the damaged files aside, so that the node starts the replica `id` with empty files.
+    pub(super) async fn repair(&mut self, group: RaftGroupId, id: RaftId) {
+        let Some(damaged) = self.damaged_dir.clone() else {
+            return;
+        };
+        let now = self.wall_time();
+        let opened = spawn_disk_work(move || {
+            if !damaged.has_room() {
+                return Err(RepairObstacle::NoRoom);
+            }
+            let opened = damaged.begin_anew(Some(now));
+            opened.map_err(|error| RepairObstacle::Disk(error.to_string()))
+        });
+        let cancelled =
+            |error: tokio::task::JoinError| Err(RepairObstacle::Disk(error.to_string()));
+        match opened.await.unwrap_or_else(cancelled) {
+            Ok(dir) => {
+                log(ControllerNote::RepairBegins);
+                self.damage.send_replace(None);
+                let start = formation_start(&dir);
+                (self.controller).handle_repaired(self.clock.now(), start, group, id);
+                (self.dir, self.damaged_dir) = (Some(dir), None);
+                self.read_contacts();
+            }
+            Err(obstacle) => self.controller.handle_repair_obstacle(obstacle),
+        }
+    }
+
+    fn show_damage_time(&self) {
+        describe_gauge!(
+            DAMAGE_TIME,
+            "The time at which this process last found damage in its data directory, since 1970."
+        );
+        gauge!(DAMAGE_TIME).set(self.wall_time());
+    }
+}
+
+/// Returns a blank `FormationStart`, for a node that has no usable data directory.
+pub(super) fn unformed_start() -> FormationStart {
+    FormationStart {
+        disk: DiskId(random::u128()),
+        state: FormationState::default(),
+        seed: random::u128(),
     }
 }

@@ -13,7 +13,7 @@
 //! range from `REFRESH_MIN` to `REFRESH_MAX`. After a failed lookup, the wait begins at `RETRY_MIN`
 //! and doubles with each further failure, up to `RETRY_MAX`.
 //!
-//! Promises (L23 of [`lease_protocol`](crate::docs::lease_protocol)):
+//! Promises (L23 of `docs/internals/lease-protocol.md`):
 //!
 //! - A failed lookup changes no contact.
 //! - A contact stays *listed* until no answer has named it for [`UNLIST_REFRESHES`] refreshes, and
@@ -31,7 +31,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::backoff::Backoff;
-use crate::config::HostPort;
+use crate::id::HostPort;
 
 use super::contact::{Contact, Contacts};
 use super::error::DiscoveryError;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::config::HostPort;
+use crate::id::HostPort;
 
 use super::error::DiscoveryError;
 

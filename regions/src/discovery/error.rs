@@ -7,7 +7,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::config::HostPort;
+use crate::id::HostPort;
 
 /// A lookup of a region's nodes failed, or its result is incomplete.
 ///

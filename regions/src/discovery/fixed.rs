@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::config::HostPort;
+use crate::id::HostPort;
 
 use super::cache::{Lookup, REFRESH_MAX};
 

@@ -3,7 +3,7 @@
 //!
 //! [`Discovery::spawn`] looks a region up whenever the TTL of the last answer has passed, and
 //! publishes the result as [`Contacts`]. It promises the following (L23 of
-//! [`lease_protocol`](crate::docs::lease_protocol)):
+//! `docs/internals/lease-protocol.md`):
 //!
 //! - DNS only adds contacts. A contact that later lookups lack is still tried for
 //!   [`FORGET_AFTER`]. A missing contact does not mean that the node is dead.

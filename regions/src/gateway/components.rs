@@ -5,7 +5,8 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate::host::{JsonStyle, Layout, RustName, Schema, SchemaField, SchemaVariant};
-use quorate::{Message as _, Position};
+use quorate::message::Message as _;
+use quorate::streams::Position;
 use serde_json::{Map, Value, json};
 
 use crate::json_reply::{is_ref, is_stream};

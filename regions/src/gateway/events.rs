@@ -9,10 +9,10 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::{BoxFuture, select};
 use futures_util::stream::{self, BoxStream, StreamExt as _};
-use quorate::host::Body;
-use quorate::message::EncodeError;
+use quorate::host::{Body, EncodeError};
+use quorate::message::Encodable;
 use quorate::streams::{Position, ReplyStream, StreamError, SubscriptionError};
-use quorate::{CallError, Encodable, ExitReason};
+use quorate::{CallError, ExitReason};
 
 use super::operation::RouteAnswer;
 use super::problem::{Handled, HttpProblem, with_media_type};

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use futures_util::future::BoxFuture;
-use quorate::host::{Body, Schema, archive_value, read_value, schema_of};
-use quorate::message::EncodeError;
-use quorate::{CallError, Encodable, HandlerError, System};
+use quorate::host::{Body, EncodeError, Schema, archive_value, read_value, schema_of};
+use quorate::message::Encodable;
+use quorate::{CallError, HandlerError, System};
 
 use super::builder::Gateway;
 use super::operation::{Operation, OperationKind, RouteAnswer, RouteHandler};

@@ -84,6 +84,5 @@ mod target;
 mod workflows;
 
 pub use self::builder::{Gateway, GatewayError};
-pub use self::events::StreamReply;
 pub use self::routes::Routes;
 pub use self::target::Target;

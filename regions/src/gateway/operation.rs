@@ -4,9 +4,9 @@ use std::any::Any;
 
 use axum::response::Response;
 use futures_util::future::BoxFuture;
-use quorate::host::{Body, Layout, Schema};
-use quorate::message::EncodeError;
-use quorate::{Position, System};
+use quorate::System;
+use quorate::host::{Body, EncodeError, Layout, Schema};
+use quorate::streams::Position;
 
 use super::problem::HttpProblem;
 use super::route::RouteCall;

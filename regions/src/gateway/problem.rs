@@ -6,8 +6,10 @@
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
+use quorate::durable::SaveError;
 use quorate::host::{FailedCall, JsonError};
-use quorate::{CallError, ExitReason, HandlerError, SaveError, SubscriptionError};
+use quorate::streams::SubscriptionError;
+use quorate::{CallError, ExitReason, HandlerError};
 use serde::Serialize;
 use serde_json::value::RawValue;
 

@@ -8,9 +8,9 @@ use axum::body::Bytes;
 use axum::extract::{FromRequest as _, Query, Request};
 use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
-use quorate::host::{Body, JsonStyle, Layout};
-use quorate::message::EncodeError;
-use quorate::{Position, System};
+use quorate::System;
+use quorate::host::{Body, EncodeError, JsonStyle, Layout};
+use quorate::streams::Position;
 use serde_json::Value;
 
 use super::events;

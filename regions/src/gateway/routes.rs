@@ -8,8 +8,9 @@ use futures_util::StreamExt as _;
 use quorate::host::{
     ArchivedMethod, Body, EncodedCall, HasMethods, JsonStyle, Schema, archive_value, schema_of,
 };
+use quorate::message::{Encodable, Message};
 use quorate::streams::{Events, Position};
-use quorate::{Actor, ActorRef, CallError, Encodable, Message, Name, Request, System};
+use quorate::{Actor, ActorRef, CallError, Name, Request, System};
 use tokio::time::Instant;
 
 use super::events::{self, StreamReply};

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
-use crate::config::HostPort;
+use crate::id::HostPort;
 use crate::report::{ClusterView, MemberStatus};
 use crate::rpc::Sessions;
 

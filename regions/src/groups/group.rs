@@ -8,7 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use quorate::host::erased;
-use quorate::{Actor, ActorRef, ExitReason, Method, Redirector, Request, System};
+use quorate::sending::{Method, Redirector};
+use quorate::{Actor, ActorRef, ExitReason, Request, System};
 
 use crate::os::random;
 

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::host::{Mutex, erased};
-use quorate::remote::ActorAddress;
+use quorate::host::{ActorAddress, Mutex, erased};
 use quorate::{Actor, ActorId, ActorRef};
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};

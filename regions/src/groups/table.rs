@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
+use quorate::host::ActorAddress;
 use quorate::message;
-use quorate::remote::ActorAddress;
 
 /// The source of this node's own members.
 pub(super) const OWN: u64 = 0;

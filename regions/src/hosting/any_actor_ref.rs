@@ -9,10 +9,9 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use quorate::host::{
-    DurableAttempt, Released, evict, is_busy, messages_of_idle, on_exit, open_work_deadline,
-    set_evicted,
+    ActorAddress, DurableAttempt, Released, evict, is_busy, messages_of_idle, on_exit,
+    open_work_deadline, set_evicted,
 };
-use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef, ExitReason, System};
 use tokio::time::Instant;
 

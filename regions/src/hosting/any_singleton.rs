@@ -4,8 +4,12 @@ use std::any::Any;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::remote::{ActorAddress, Peer};
-use quorate::{Actor, ActorRef, ChildSpec, Lease, Name, Redirector, Shutdown, StartError, System};
+use quorate::durable::Lease;
+use quorate::host::ActorAddress;
+use quorate::lifecycle::Shutdown;
+use quorate::remote::Peer;
+use quorate::sending::Redirector;
+use quorate::{Actor, ActorRef, ChildSpec, Name, StartError, System};
 
 use super::{AnyActorRef, LeaseStore};
 

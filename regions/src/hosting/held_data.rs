@@ -4,8 +4,8 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use quorate::durable::{Lease, SaveError, StoredState, Storing};
 use quorate::host::{RowStore, SpaceId};
-use quorate::{Lease, SaveError, StoredState, Storing};
 use tokio::sync::Semaphore;
 
 use crate::records::{Record, RecordPage, WallTime};

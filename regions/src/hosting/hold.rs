@@ -8,8 +8,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::{Mutex, RestoreHold};
-use quorate::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedRwLockReadGuard, RwLock, RwLockReadGuard};
 use tokio::time::timeout;

@@ -11,12 +11,11 @@ use std::any::Any;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::host::{Mutex, RowStore, StoredTypes, drop_unsent, erased};
-use quorate::remote::{ActorAddress, Peer};
-use quorate::{
-    Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StateStore as _, StoredState,
-    System, Validity,
-};
+use quorate::durable::{Lease, StateStore as _, StoredState, Validity};
+use quorate::host::{ActorAddress, Mutex, RowStore, StoredTypes, drop_unsent, erased};
+use quorate::remote::Peer;
+use quorate::sending::Redirector;
+use quorate::{Actor, ActorRef, ChildSpec, Name, StartError, System};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::Instant;

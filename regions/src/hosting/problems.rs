@@ -8,8 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
+use quorate::durable::StoredState;
 use quorate::host::{AdmissionQueue, Mutex, WaitingWork, admission_queue};
-use quorate::{ExitReason, StartError, StoredState, System};
+use quorate::{ExitReason, StartError, System};
 
 use crate::cluster_time::ClusterTime;
 use crate::id::{ResourceId, name_of};

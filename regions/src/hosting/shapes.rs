@@ -7,8 +7,9 @@
 //! that a node can use a certain store, or supports reminders. So a single comparison of shapes
 //! finds a node that has both the right program and the right configuration file.
 
+use quorate::durable::StoredState;
 use quorate::host::StoredTypes;
-use quorate::{StoredState, message};
+use quorate::message;
 
 use crate::config::StoreName;
 use crate::id::hash;

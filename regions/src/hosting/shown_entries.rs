@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::{RowStore, SavedEntries, UnsentFacts};
-use quorate::{SaveError, StoredState, message};
+use quorate::message;
 use serde::{Deserialize, Serialize};
 
 use crate::records::WallTime;

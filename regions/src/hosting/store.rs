@@ -5,8 +5,8 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
-use quorate::host::{AdmissionQueue, RestoreHold, RowStore, WaitingWork};
-use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
+use quorate::durable::{SaveError, StateStore, StoredState, Storing};
+use quorate::host::{AdmissionQueue, ClockFuture, RestoreHold, RowStore, WaitingWork, WallClock};
 use tokio::sync::oneshot;
 
 use crate::cluster_time::ClusterTime;

@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::{RowStore, SavedEntries};
-use quorate::{SaveError, StoredState, message};
+use quorate::message;
 use serde::{Deserialize, Serialize};
 
 use super::shown_entries::{JSON_BYTES_MAX, ShownMessage};

@@ -5,7 +5,7 @@
 //! are, and variants may only be appended.
 
 use bytes::Bytes;
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use serde::{Deserialize, Serialize};
 
 use super::ticks::Tick;

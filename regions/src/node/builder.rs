@@ -6,13 +6,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::durable::{Progress, StreamingEffect};
-use quorate::host::{EffectFunction, SchemaFile, SharedLog, StoredTypes};
-use quorate::message::Storable;
-use quorate::{
-    Actor, ChildSpec, Effect, EffectAttempt, EffectError, Message, Name, Spec, StartError,
-    Stateful, System, TableKey,
-};
+use quorate::durable::{Effect, EffectAttempt, EffectError, Progress, StreamingEffect, TableKey};
+use quorate::host::{EffectFunction, SchemaFile, SharedLog, Stateful, StoredTypes};
+use quorate::message::{Message, Storable};
+use quorate::{Actor, ChildSpec, Name, Spec, StartError, System};
 
 use crate::access::WatchedAccess;
 use crate::config::Config;

@@ -14,9 +14,9 @@ use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Name, System};
 use tokio::task::AbortHandle;
 
-use crate::config::{Config, HostPort};
+use crate::config::Config;
 use crate::hosting::{HostedSingleton, SingletonHost};
-use crate::id::{Epoch, ResourceId};
+use crate::id::{Epoch, HostPort, ResourceId};
 use crate::report::MemberStatus;
 use crate::sharding::{ClusterSupervisor, KeyedActors, PlacedName, Places};
 use crate::singleton::{DIRECTORY, Directory, ListedMember};

@@ -83,7 +83,7 @@ impl Explorer {
     ///
     /// Why there is no session.
     #[cfg(feature = "cli")]
-    pub(crate) async fn greet(&self, node: &crate::config::HostPort) -> Result<String, String> {
+    pub(crate) async fn greet(&self, node: &crate::id::HostPort) -> Result<String, String> {
         let session = self.sessions.get(node, NODE_TIMEOUT).await;
         let session = session.map_err(|error| error.to_string())?;
         Ok(session.node().name.to_string())
@@ -93,7 +93,7 @@ impl Explorer {
     #[cfg(feature = "cli")]
     pub(crate) async fn lookup<A: quorate::Actor>(
         &self,
-        node: &crate::config::HostPort,
+        node: &crate::id::HostPort,
         name: quorate::Name<A>,
     ) -> Option<(String, quorate::ActorRef<A>)> {
         let session = self.sessions.get(node, NODE_TIMEOUT).await.ok()?;

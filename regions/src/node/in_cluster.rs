@@ -4,8 +4,9 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use quorate::host::Addressable;
 use quorate::message::Storable;
-use quorate::{Actor, ActorRef, Addressable, ChildSpec, Context, Name, System};
+use quorate::{Actor, ActorRef, ChildSpec, Context, Name, System};
 
 use crate::groups::{Group, GroupName, NodeGroups};
 use crate::sharding::{ClusterSupervisor, KeyedActors, Places, RefNames, failing};

@@ -15,15 +15,15 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use quorate::host::{CastLimits, Mutex, erased};
 use quorate::remote::Peer;
-use quorate::{Actor, ActorRef, Redirector, System};
+use quorate::sending::Redirector;
+use quorate::{Actor, ActorRef, System};
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 
 use super::error::JoinError;
 use super::explorer::NODE_TIMEOUT;
-use crate::config::HostPort;
 use crate::hosting::{AnyActorRef, SingletonRedirector};
-use crate::id::{MemberName, RegionName, ResourceId, Scope};
+use crate::id::{HostPort, MemberName, RegionName, ResourceId, Scope};
 use crate::rpc::{KnownRegions, Sessions};
 use crate::sharding::{HostedName, KeyedName, NamedRecords, PlacedName, intern};
 use crate::singleton::{DIRECTORY, Directory, ListedMember};

@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use quorate::remote::{LOOKUP_TIMEOUT, NodeFinder};
+use quorate::host::NodeFinder;
+use quorate::remote::LOOKUP_TIMEOUT;
 use quorate::{Actor, ActorRef, Name};
 
 use crate::report::MemberStatus;

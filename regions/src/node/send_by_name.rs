@@ -1,7 +1,9 @@
 //! [`SendByName`]: durable sends to registered names, for use in a `cx.save(..)` chain, which has
 //! already borrowed the context.
 
-use quorate::{Actor, ActorRef, Method, Name, Request, Saving};
+use quorate::durable::Saving;
+use quorate::sending::Method;
+use quorate::{Actor, ActorRef, Name, Request};
 
 use super::InCluster as _;
 
@@ -49,7 +51,7 @@ pub trait SendByName: sealed::IsSaving + Sized {
     ) -> Self;
 
     /// Saves a durable message like [`send_to`](Self::send_to), for the actor
-    /// [`at`](crate::KeyedActors::at) a place or in a region.
+    /// [`at`](crate::keyed::KeyedActors::at) a place or in a region.
     #[must_use = "nothing is sent without `.stage()`, or `.await` if the actor saves by hand"]
     fn send_to_at<B: Actor, M: Method<Actor = B>>(
         self,
@@ -123,5 +125,5 @@ impl<A: Actor> SendByName for Saving<'_, A> {
 mod sealed {
     pub trait IsSaving {}
 
-    impl<A: quorate::Actor> IsSaving for quorate::Saving<'_, A> {}
+    impl<A: quorate::Actor> IsSaving for quorate::durable::Saving<'_, A> {}
 }

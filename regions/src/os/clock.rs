@@ -1,4 +1,4 @@
-//! Reads the clocks of this host for leases, as [L16](crate::docs::lease_protocol) requires. No
+//! Reads the clocks of this host for leases, as L16 requires. No
 //! other code of this crate reads them for that purpose.
 //!
 //! [`LeaseClock`] combines the readings of several clocks into one time. A node has one
@@ -137,7 +137,7 @@ pub(super) fn nanos(clock: ClockId) -> u64 {
 /// The end is stored for two clocks, `CLOCK_BOOTTIME` and `CLOCK_MONOTONIC_RAW`. In the second half
 /// of the time that `set_end` has allowed, the cell is valid only while *both* clocks are before
 /// their ends. After [`end`](Self::end) the cell never becomes valid again, and no other epoch uses
-/// the cell ([L13](crate::docs::lease_protocol)).
+/// the cell (L13).
 #[derive(Debug, Default)]
 pub(crate) struct ValidityCell {
     boottime: AtomicU64,

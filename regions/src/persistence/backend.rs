@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::{SaveError, Storing};
+use quorate::durable::{SaveError, Storing};
 use tokio::sync::Semaphore;
 
 use crate::config::{Confinement, StoreName};

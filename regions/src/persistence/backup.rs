@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::SaveError;
+use quorate::durable::SaveError;
 
 use crate::config::StoreName;
 use crate::mutations::Mutation;

@@ -2,7 +2,8 @@
 //! between three forms: the framework's [`StoredState`], the [`State`] in a record, and the
 //! [`ShapedBytes`] in a message.
 
-use quorate::{StoredState, message};
+use quorate::durable::StoredState;
+use quorate::message;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use crate::hosting::stored;

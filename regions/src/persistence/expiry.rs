@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use quorate::host::Mutex;
 
 use super::lifetime::{after_first_end, first_end};

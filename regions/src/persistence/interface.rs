@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use quorate::{SaveError, Storing};
+use quorate::durable::{SaveError, Storing};
 
 use crate::id::{Epoch, ResourceId};
 use crate::records::{Agenda, DuePage, KeyRange, Record, RecordPage, SavedShapes, WallTime};

@@ -11,7 +11,7 @@
 
 use std::time::Duration;
 
-use quorate::StoredState;
+use quorate::durable::StoredState;
 
 use crate::mutations::Mutation;
 use crate::records::{Agenda, Record, WallTime};

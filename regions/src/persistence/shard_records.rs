@@ -10,8 +10,8 @@ use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use quorate::durable::{SaveError, StateStore};
 use quorate::host::{Mutex, erased};
-use quorate::{SaveError, StateStore};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
 
 use crate::hosting::LeaseProblems;

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use quorate::host::StoreSlot;
 
 use super::ShardRecords;

@@ -20,7 +20,7 @@ use crate::lease::{Acceptor, ApplyTimes, Op, Outcome, Time};
 use super::departures::remove_silent_learners;
 use super::disk::{Damage, DataDir, DataDirOwner, Writer};
 use super::doubts::{Doubts, KnownDoubts, term_after_doubt};
-use super::error::{OpenError, ProposeError, RaftGroupError, StartError, StopCause};
+use super::error::{OpenError, ProposeError, RaftGroupError, StartError};
 use super::raft::compaction::Compaction;
 use super::raft::erasure::Erasure;
 use super::raft::learners::LearnerPace;
@@ -32,12 +32,13 @@ use super::raft::state::StateMachine;
 use super::raft::{Freed, Raft, Types, Vote, quietly};
 use super::requests::{ProposalQueue, RecordQueue};
 use super::settings::{RaftTiming, RaftTimingError};
-use super::status::{self, ReplicaStatus, Role};
+use super::status::{self, ReplicaStatus};
 use super::transport::{RaftTransport, RpcKind};
 use super::voter_changes;
+use quorate_protocol::controller::{Role, StopCause};
 
 /// Reads the region's clock: the *smaller* elapsed time of `CLOCK_MONOTONIC` and
-/// `CLOCK_MONOTONIC_RAW` ([L16](crate::docs::lease_protocol)). The caller provides it, because the
+/// `CLOCK_MONOTONIC_RAW` (L16). The caller provides it, because the
 /// replica reads no clock itself.
 pub type ReplicaClock = Arc<dyn Fn() -> Time + Send + Sync>;
 

@@ -15,7 +15,7 @@
 //! - `transport`, `memory_network`: the interface for calls, and its implementation for tests.
 //! - `settings`, `error`: the timing of the Raft group, and the errors.
 //!
-//! A replica keeps these rules of the [lease protocol](crate::docs::lease_protocol):
+//! A replica keeps these rules of the lease protocol:
 //!
 //! * L1: an answer is the result of *applying* a committed entry. An entry has at most
 //!   [`OPS_MAX`](crate::lease::OPS_MAX) operations.
@@ -54,13 +54,12 @@ mod tests;
 pub(crate) use self::disk::{CheckedDir, Damage, DamagedDir, DirPlace, private_file};
 pub use self::disk::{DataDir, DataDirOwner};
 pub(crate) use self::doubts::KnownDoubts;
-pub use self::error::{OpenError, ProposeError, RaftGroupError, StartError, StopCause};
+pub use self::error::{OpenError, ProposeError, RaftGroupError, StartError};
 pub use self::memory_network::MemoryNetwork;
 pub(crate) use self::raft::Freed;
 pub use self::settings::{RaftTiming, RaftTimingError, SNAPSHOT_EVERY};
-pub use self::status::{ReplicaStatus, Role};
+pub use self::status::ReplicaStatus;
 pub use self::transport::{RPC_BYTES_MAX, RaftTransport, RpcFuture, RpcKind, TransportError};
-pub use crate::id::{RaftId, RaftNode};
 pub use disk::DiskRoom;
 pub use handle::{Replica, ReplicaClock};
 pub use requests::{ENTRY_BYTES_MAX, PROPOSALS_MAX};

@@ -7,33 +7,14 @@ use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::alias::WatchReceiverOf;
 use openraft::{RaftMetrics, ServerState};
 use quorate::host::erased;
+use quorate_protocol::controller::{Role, StopCause};
 use tokio::sync::watch;
 
 use crate::id::{RaftId, RaftNode};
 
 use super::disk::Writer;
-use super::error::StopCause;
 use super::handle::stop_cause;
 use super::raft::Types;
-
-/// The role of a replica in its group.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Role {
-    /// The replica believes that it is the leader. Only committing an entry proves it.
-    Leader,
-    /// The replica is a voter that follows a leader or takes part in an election.
-    Follower {
-        /// The leader, if it is known.
-        leader: Option<RaftNode>,
-    },
-    /// The replica follows without a vote.
-    Learner {
-        /// The leader, if it is known.
-        leader: Option<RaftNode>,
-    },
-    /// The replica has stopped, for this reason.
-    Stopped(StopCause),
-}
 
 /// A replica's view of itself and its group. It may be out of date.
 #[derive(Debug, Clone, PartialEq, Eq)]

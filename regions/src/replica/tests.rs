@@ -28,10 +28,9 @@ use crate::records::{MARKER_SHAPE, RecordOp, RecordRequest, ShardOp, format_proo
 use super::disk::{DiskKey, Write};
 use super::raft::Vote;
 use super::raft::log::Log;
-use super::{
-    DataDir, DataDirOwner, MemoryNetwork, OpenError, ProposeError, RaftId, RaftNode, RaftTiming,
-    Replica, Role, StopCause,
-};
+use super::{DataDir, DataDirOwner, MemoryNetwork, OpenError, ProposeError, RaftTiming, Replica};
+use crate::id::{RaftId, RaftNode};
+use quorate_protocol::controller::{Role, StopCause};
 
 const TIMEOUT: Duration = Duration::from_mins(1);
 

@@ -17,8 +17,8 @@ use super::error::RaftGroupError;
 use super::handle::{Replica, ReplicaInner, stop_cause};
 use super::raft::{Raft, Types, quietly};
 use super::requests::change_format;
-use super::status::Role;
 use super::voters::{self, VoterChange};
+use quorate_protocol::controller::Role;
 
 /// The role of a replica after it has joined the group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,11 +5,11 @@ use std::fmt;
 use std::time::Duration;
 
 use super::note::MemberNote;
-use crate::config::{HostPort, SurvivalGoal};
+use crate::config::SurvivalGoal;
 use crate::format::FormatVersion;
-use crate::id::{ConfigVersion, Epoch, NodeName, RegionName, ResourceId, ShardSets};
+use crate::id::{ConfigVersion, Epoch, HostPort, NodeName, RegionName, ResourceId, ShardSets};
 use crate::lease::{STATES_BYTES_MAX, VoterRow, majority};
-use crate::replica::Role;
+use quorate_protocol::controller::Role;
 
 /// A node's view of the cluster at one moment. The view may be out of date.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,7 +6,8 @@ use std::sync::Weak;
 use quorate::prelude::*;
 use tokio::sync::watch;
 
-use crate::replica::{Replica, Role, StopCause};
+use crate::replica::Replica;
+use quorate_protocol::controller::{Role, StopCause};
 
 use super::voter::OwnReplica;
 

@@ -12,8 +12,7 @@ use futures_util::future::join_all;
 use quorate::host::{Mutex, erased};
 use quorate::{Actor, ActorRef, Name};
 
-use crate::config::HostPort;
-use crate::id::{MemberName, RegionName};
+use crate::id::{HostPort, MemberName, RegionName};
 
 use super::sessions::{ReachError, Sessions};
 

@@ -23,11 +23,10 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 
 use crate::backoff::Backoff;
-use crate::config::HostPort;
 use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
 use crate::formation::RegionView;
-use crate::id::RegionName;
+use crate::id::{HostPort, RegionName};
 use crate::lease::{Answer, ChangeReply, ChangeRequest, RegionReport, Request};
 use crate::records::{RecordAnswer, RecordRequest};
 use crate::replica::transfer_time;

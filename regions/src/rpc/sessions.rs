@@ -16,8 +16,7 @@ use quorate::host::{Mutex, erased};
 use quorate::remote::{ConnectError, ConnectOptions, HelloError, LookupError, Peer};
 use tokio::sync::Mutex as AsyncMutex;
 
-use crate::config::HostPort;
-use crate::id::MemberName;
+use crate::id::{HostPort, MemberName};
 
 use super::region_book::KnownRegions;
 

@@ -6,10 +6,9 @@ use std::time::Duration;
 use quorate::CallError;
 use tokio::sync::watch;
 
-use crate::config::HostPort;
 use crate::discovery::Contacts;
-use crate::id::{MemberName, RegionName};
-use crate::replica::{RaftId, RaftNode, RaftTransport, RpcFuture, RpcKind, TransportError};
+use crate::id::{HostPort, MemberName, RaftId, RaftNode, RegionName};
+use crate::replica::{RaftTransport, RpcFuture, RpcKind, TransportError};
 
 use super::remote_actors::RemoteActors;
 use super::voter::{RaftReply, Voter};

@@ -14,11 +14,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
 use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, RegionView};
-use crate::id::{MemberName, NodeName, ProcessId, ResourceId};
+use crate::id::{MemberName, NodeName, ProcessId, RaftId, RaftNode, ResourceId};
 use crate::lease::{ChangeReply, ConfigVote, OPS_MAX, Request, RequestKind, SettleProgress};
 use crate::os::wall_clock;
 use crate::records::{RecordOp, RecordRequest, WallTime};
-use crate::replica::{Admission, ProposeError, RaftGroupError, RaftId, RaftNode, Replica, RpcKind};
+use crate::replica::{Admission, ProposeError, RaftGroupError, Replica, RpcKind};
 
 use super::{HeardClock, HeardClocks};
 

@@ -21,7 +21,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use quorate::host::{Mutex, StoreSlot, erased};
-use quorate::{ExitReason, Restart, StartError, System};
+use quorate::lifecycle::Restart;
+use quorate::{ExitReason, StartError, System};
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 

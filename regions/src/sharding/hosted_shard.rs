@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use quorate::host::erased;
-use quorate::remote::{ActorAddress, Peer};
-use quorate::{ActorRef, Lease, Name, StartError, System};
+use quorate::durable::Lease;
+use quorate::host::{ActorAddress, erased};
+use quorate::remote::Peer;
+use quorate::{ActorRef, Name, StartError, System};
 use tokio::runtime::Handle;
 
 use crate::hosting::{

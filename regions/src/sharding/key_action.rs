@@ -3,7 +3,7 @@
 //! Each action stops the key's actor first, because a running actor has its own copy of the record
 //! and would write that back. An actor that cannot be stopped is never replaced.
 
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use quorate::prelude::*;
 
 use crate::persistence::{record_of, stored};

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{StartWatch, StateView};
-use quorate::{Actor, ChildSpec, Lease, Policy, Spec, StartError, Starting, StateStore, System};
+use quorate::durable::{Lease, StateStore};
+use quorate::host::{Policy, StartWatch, StateView};
+use quorate::lifecycle::Starting;
+use quorate::{Actor, ChildSpec, Spec, StartError, System};
 
 use crate::hosting::AnyActorRef;
 

@@ -5,10 +5,11 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::durable::{SaveError, StateStore, StoredState, Storing};
 use quorate::host::{
     AdmissionQueue, Mutex, RestoreHold, RowStore, SlotKind, StateIndexes, StoreSlot, WaitingWork,
+    WallClock,
 };
-use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
 use crate::hosting::LeaseStore;

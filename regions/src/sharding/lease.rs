@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use quorate::durable::{Lease, Validity};
 use quorate::host::SharedLog;
-use quorate::{Lease, Validity};
 
 use crate::os::clock::ValidityCell;
 

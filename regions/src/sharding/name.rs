@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use quorate::durable::{SaveError, Storing};
 use quorate::host::Mutex;
-use quorate::{SaveError, Storing};
 use tokio::sync::Semaphore;
 
 use crate::cluster_time::ClusterTime;

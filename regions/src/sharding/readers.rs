@@ -18,8 +18,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
+use quorate::durable::{Lease, SaveError};
 use quorate::host::erased;
-use quorate::{Lease, SaveError};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 

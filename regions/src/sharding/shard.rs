@@ -16,11 +16,12 @@ mod unsent;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::CallError;
+use quorate::durable::SaveError;
 use quorate::host::{
     DurableAttempt, KeyAnswer, MarkQuery, Released, StoreSlot, deadline_of, erased, refuse_as_busy,
 };
 use quorate::prelude::*;
-use quorate::{CallError, SaveError};
 use serde::Serialize;
 use tokio::task::JoinSet;
 

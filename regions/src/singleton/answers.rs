@@ -3,9 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::config::HostPort;
 use crate::hosting::START_MAX;
-use crate::id::{Epoch, MemberName, RegionName, ResourceId};
+use crate::id::{Epoch, HostPort, MemberName, RegionName, ResourceId};
 use crate::lease::Time;
 use crate::placement::{Campaign, address};
 use crate::report::{

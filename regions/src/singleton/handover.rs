@@ -15,13 +15,12 @@
 //! usual Probe and Prepare. The target answers `TakeOver` with the new epoch once its actor runs.
 //!
 //! The notices only affect which node tries first. If the target fails, the next node in rank wins
-//! the lease in the usual way ([L15](crate::docs::lease_protocol)).
+//! the lease in the usual way (L15).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::config::HostPort;
-use crate::id::{Epoch, ResourceId};
+use crate::id::{Epoch, HostPort, ResourceId};
 use crate::lease::Time;
 use crate::mutations::Mutation;
 use crate::placement::Campaign;

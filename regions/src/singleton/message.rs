@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use quorate::{SaveError, StoredState};
+use quorate::durable::{SaveError, StoredState};
 
 use crate::access::AccessRules;
-use crate::config::{HostPort, Overrun};
+use crate::config::Overrun;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, MemberName, ProcessId, RegionName, ResourceId};
+use crate::id::{Epoch, HostPort, MemberName, ProcessId, RegionName, ResourceId};
 use crate::lease::{Answer, RegionSet, ValidityPeriod};
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
 

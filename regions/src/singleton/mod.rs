@@ -30,7 +30,7 @@
 //! A *department* is one part of the manager: a struct with private fields, such as `Leases` or
 //! `Refs`. It issues commands through the `ManagerContext`, and returns whatever other departments
 //! need to know, which the manager passes on. A *pass* is one call of the manager's
-//! `handle_timeout`. Comments cite the rules of [`lease_protocol`](crate::docs::lease_protocol) as
+//! `handle_timeout`. Comments cite the rules of `docs/internals/lease-protocol.md` as
 //! `L1` or `M1`.
 
 mod answers;

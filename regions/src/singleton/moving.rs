@@ -3,7 +3,7 @@
 //! A move has one of the six reasons below. Each reason calls `move_to_first`, which searches a
 //! list of nodes for the first one that can run the singleton: the *target*. Except in a drain, the
 //! actor is not stopped before the target has confirmed that it can run it. Then `handover` passes
-//! the lease. The rules M1 to M11 are in [`lease_protocol`](crate::docs::lease_protocol).
+//! the lease. The rules M1 to M11 are in `docs/internals/lease-protocol.md`.
 //!
 //! ```text
 //! reason      nodes that are searched        if no target is found
@@ -26,9 +26,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::config::HostPort;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, MemberName, RegionName, ResourceId};
+use crate::id::{Epoch, HostPort, MemberName, RegionName, ResourceId};
 use crate::lease::Time;
 use crate::mutations::Mutation;
 use crate::report::{HandOffError, HandOffTarget, History, MoveCause, ShardEvent};

@@ -8,8 +8,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::config::HostPort;
-use crate::id::{Epoch, ResourceId};
+use crate::id::{Epoch, HostPort, ResourceId};
 use crate::lease::{ProbeResult, Time};
 use crate::mutations::Mutation;
 use crate::placement::Campaign;

@@ -6,11 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use quorate::{SaveError, StoredState};
+use quorate::durable::{SaveError, StoredState};
 
-use crate::config::HostPort;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, MemberName, RegionName, ResourceId, name_of};
+use crate::id::{Epoch, HostPort, MemberName, RegionName, ResourceId, name_of};
 use crate::lease::{
     Answer, RegionSet, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, WonAttempt,
 };

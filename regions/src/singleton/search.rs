@@ -7,9 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::config::HostPort;
 use crate::hosting::Shapes;
-use crate::id::{ResourceId, name_of};
+use crate::id::{HostPort, ResourceId, name_of};
 
 /// The search for the next holder of one singleton.
 #[derive(Debug, Clone)]

@@ -9,9 +9,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::config::{HostPort, Overrun};
+use crate::config::Overrun;
 use crate::hosting::Shapes;
-use crate::id::{self, Epoch, MemberName, ProcessId, RegionName, ResourceId};
+use crate::id::{self, Epoch, HostPort, MemberName, ProcessId, RegionName, ResourceId};
 use crate::lease::{Answer, Reply, Request, RequestKind, Time, Timing, majority};
 use crate::placement::{self, EligibleNode, MemberTables, RankDelay, TablesSummary, address};
 use crate::report::{HandedOff, RegionTable, RegionTables};

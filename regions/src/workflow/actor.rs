@@ -11,9 +11,11 @@
 
 use std::sync::Arc;
 
+use quorate::HandlerError;
+use quorate::durable::{ReadError, SaveError, Saving, Table};
 use quorate::host::{AnyAnswer, AnyValue, RefName, SavedTrace, allow_calls};
 use quorate::prelude::*;
-use quorate::{Events, HandlerError, Position, ReadError, SaveError, Saving, Table};
+use quorate::streams::{Events, Position};
 use tracing::Span;
 
 use super::WorkflowCode;

@@ -6,7 +6,9 @@ use std::marker::PhantomData;
 use futures_util::future::BoxFuture;
 use quorate::host::{AnyValue, read_any};
 use quorate::message::Storable;
-use quorate::{ActorRef, HandlerError, Method, Position, Request, SubscriptionError};
+use quorate::sending::Method;
+use quorate::streams::{Position, SubscriptionError};
+use quorate::{ActorRef, HandlerError, Request};
 
 use super::history::{HistoryEvent, encode};
 use super::{HistoryEntry, Signal, Workflow, WorkflowActor, WorkflowStatus};

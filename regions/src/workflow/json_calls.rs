@@ -6,8 +6,8 @@ use std::time::Duration;
 use quorate::host::{
     AnyValue, Body, JsonStyle, Schema, SchemaField, SchemaVariant, archive_value, convert_any,
 };
-use quorate::message::Storable;
-use quorate::{CallError, HandlerError, Message, System};
+use quorate::message::{Message, Storable};
+use quorate::{CallError, HandlerError, System};
 
 use super::declaration::SoleArgument;
 use super::handle::last_event;

@@ -25,14 +25,14 @@ mod step;
 mod steps;
 
 pub(crate) use self::actor::OPEN;
-pub use self::actor::WorkflowActor;
+pub(crate) use self::actor::WorkflowActor;
 pub(crate) use self::declaration::WorkflowCode;
-pub use self::declaration::{AnySignal, Signal, Workflow};
+pub(crate) use self::declaration::{AnySignal, Signal, Workflow};
 pub use self::handle::{WorkflowOutcome, WorkflowRef, Workflows};
 pub(crate) use self::history::Summary;
 pub use self::history::{Stage, WorkflowStatus};
 #[cfg(any(feature = "admin", feature = "gateway"))]
 pub(crate) use self::json_calls::{WorkflowCall, WorkflowMethod};
 pub use self::shown::HistoryEntry;
-pub use self::step::{Compensation, Step};
+pub(crate) use self::step::Step;
 pub use self::steps::Steps;

@@ -17,7 +17,7 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::task::Waker;
 
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use quorate::host::{AnyValue, EncodedMessage, UnsavedEffect};
 
 use super::history::{Entry, HistoryEvent, RefusedStep, SavedUndo, StepAnswer, StepKind};

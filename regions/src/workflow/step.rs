@@ -7,9 +7,11 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{self, Poll};
 
+use quorate::durable::{EffectRun, StoredState};
 use quorate::host::{Autosaved, EncodedMessage, Schema, UnsavedEffect, read_any};
 use quorate::message::Storable;
-use quorate::{EffectRun, Method, Request, StoredState, System};
+use quorate::sending::Method;
+use quorate::{Request, System};
 
 use super::history::{SavedUndo, StepAnswer, StepKind};
 use super::replay::{KnownStep, Replay, StepWork};

@@ -4,9 +4,11 @@ use std::fmt;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
+use quorate::durable::{EffectRun, GaveUp};
 use quorate::host::{Autosaved, EncodedMessage};
-use quorate::message::Storable;
-use quorate::{EffectRun, GaveUp, Message, Method, Request, System};
+use quorate::message::{Message, Storable};
+use quorate::sending::Method;
+use quorate::{Request, System};
 
 use super::history::{StepKind, encode};
 use super::replay::StepWork;
@@ -57,13 +59,13 @@ impl Steps {
         Step::new(&self.0, name.into(), start, Run::required)
     }
 
-    /// Saves a [durable message](quorate::Saving::send), and does not wait for its receiver.
+    /// Saves a [durable message](quorate::durable::Saving::send), and does not wait for its receiver.
     pub fn send<M: Method>(&self, name: impl Into<String>, request: Request<'_, M>) -> Step<()> {
         let start = step::send(EncodedMessage::of(request));
         Step::new(&self.0, name.into(), start, |_, _| Ok(()))
     }
 
-    /// Runs an [`Effect`](quorate::Effect), as in `w.run("charge", CHARGE.with(cents))`.
+    /// Runs an [`Effect`](quorate::durable::Effect), as in `w.run("charge", CHARGE.with(cents))`.
     ///
     /// If the effect has no idempotency key, it gets a key that is derived from the workflow's
     /// name, its id, and the step's name. So the outside system recognises a repeated effect, even

@@ -1,6 +1,6 @@
 //! The actors whose data is in `backup.jsonl`, and the calls that have saved it.
 
-use quorate::{ReadError, Table};
+use quorate::durable::{ReadError, Table};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
 

@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Instant, SystemTime};
 
-use quorate::{ClockFuture, FileStore, StateStore, StoredState, Storing, WallClock};
-use quorate_regions::JoinError;
+use quorate::durable::{FileStore, StateStore, StoredState, Storing};
+use quorate::host::{ClockFuture, WallClock};
 use quorate_regions::cli::{self, Exit};
 use quorate_regions::config::ConfigBuilder;
+use quorate_regions::joining::JoinError;
 use quorate_regions::prelude::*;
 use tokio::task::JoinHandle;
 

@@ -8,7 +8,7 @@ use std::error::Error;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-use quorate::FileStore;
+use quorate::durable::FileStore;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 

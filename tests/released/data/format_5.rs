@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use quorate::FileStore;
+use quorate::durable::FileStore;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 

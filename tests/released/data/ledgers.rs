@@ -2,7 +2,7 @@
 //!
 //! They have stored the data of format 4, and they run in the upgrade from that release.
 
-use quorate::{ReadError, Table};
+use quorate::durable::{ReadError, Table};
 use quorate_regions::prelude::*;
 
 /// Singletons.

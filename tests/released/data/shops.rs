@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use quorate::{Effect, EffectAttempt, EffectError, GaveUp, ReadError, Table};
-use quorate_regions::Index;
+use quorate::durable::{Effect, EffectAttempt, EffectError, GaveUp, ReadError, Table};
+use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 
 /// Singletons.

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Instant;
 
-use quorate_regions::ClusterEvent;
+use quorate_regions::operating::ClusterEvent;
 use quorate_regions::prelude::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

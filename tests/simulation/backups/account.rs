@@ -2,9 +2,9 @@
 
 use std::cell::{Cell, RefCell};
 
+use quorate::durable::{ReadError, Table};
 use quorate::host::world::elapsed;
 use quorate::testing::random_below;
-use quorate::{ReadError, Table};
 use quorate_regions::prelude::*;
 use serde::Deserialize;
 

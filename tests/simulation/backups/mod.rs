@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate::testing::{Simulation, SimulationError, random_below};
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::testing::{Faults, TestNode};
 use tokio::time::sleep;
 

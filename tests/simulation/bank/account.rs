@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate::durable::{ReadError, Table};
 use quorate::testing::random_below;
-use quorate::{ReadError, Table};
 use quorate_regions::prelude::*;
 
 use crate::observer::violate;

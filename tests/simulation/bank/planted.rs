@@ -4,7 +4,7 @@
 
 use quorate::host::ActorMutation;
 use quorate::testing::Simulation;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::prelude::*;
 use tokio::time::sleep;
 

@@ -2,8 +2,8 @@
 
 use std::time::SystemTime;
 
+use quorate::durable::{ReadError, Table};
 use quorate::testing::SimulationError;
-use quorate::{ReadError, Table};
 use quorate_regions::prelude::*;
 use tokio::time::{Instant, sleep};
 

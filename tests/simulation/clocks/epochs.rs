@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use futures_util::future::join_all;
 use quorate::testing::Simulation;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::testing::{TestCluster, TestNode};
 
 use super::HOUR;

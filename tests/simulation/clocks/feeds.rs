@@ -2,9 +2,9 @@
 
 use std::time::{Duration, SystemTime};
 
+use quorate::durable::{Effect, EffectAttempt};
 use quorate::host::ActorMutation;
 use quorate::testing::{Log, Simulation, SimulationError};
-use quorate::{Effect, EffectAttempt};
 use quorate_regions::ClusterSupervisor;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};

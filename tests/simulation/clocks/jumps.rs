@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use quorate::testing::Simulation;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::testing::TestCluster;
 use tokio::time::sleep;
 

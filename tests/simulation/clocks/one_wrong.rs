@@ -5,9 +5,9 @@ use std::time::{Duration, SystemTime};
 
 use quorate::host::ActorMutation;
 use quorate::testing::{Simulation, SimulationError};
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::config::ConfigBuilder;
-use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::sleep;
 

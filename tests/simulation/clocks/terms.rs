@@ -1,8 +1,8 @@
 //! A voter that misses the return of its region to a copy never brings back what the region lost.
 
 use quorate::testing::Simulation;
-use quorate_regions::mutations::Mutation;
-use quorate_regions::replica::Role;
+use quorate_protocol::mutations::Mutation;
+use quorate_regions::operating::Role;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::sleep;
 

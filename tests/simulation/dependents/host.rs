@@ -4,9 +4,10 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::stream::{self, StreamExt as _};
+use quorate::ActorId;
+use quorate::background::Attachment;
 use quorate::prelude::*;
 use quorate::testing::random_below;
-use quorate::{ActorId, Attachment};
 
 use super::pause;
 use crate::observer::violate;

@@ -7,9 +7,9 @@ mod host;
 
 use std::sync::Arc;
 
-use quorate::host::ActorMutation;
+use quorate::durable::{MemoryStore, StateStore, StoredState, Storing};
+use quorate::host::{ActorMutation, WallClock};
 use quorate::testing::{Simulation, note, random_below};
-use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 use tokio::time::sleep;

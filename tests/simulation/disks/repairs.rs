@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use quorate::testing::Simulation;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::testing::DiskFailure;
 use tokio::time::sleep;
 

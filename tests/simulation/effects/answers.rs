@@ -1,8 +1,8 @@
 //! Answers are true, and those of an ordered kind come in their order (F3, F4, F6).
 
-use quorate::EffectError;
+use quorate::durable::EffectError;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::ClusterBuilder;
-use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::TestCluster;
 use tokio::time::sleep;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
+use quorate::durable::{GaveUp, ReadError, Table};
 use quorate::testing::random_below;
-use quorate::{GaveUp, ReadError, Table};
 use quorate_regions::prelude::*;
 
 use super::outside::{FAILS_ANSWERS, MISBEHAVES, purchase_of};

@@ -1,8 +1,8 @@
 //! Effects at a distance, across restarts and restores, and in the hands of an operator.
 
+use quorate::durable::{Effect, GaveUp};
 use quorate::host::ActorMutation;
 use quorate::testing::{Simulation, SimulationError};
-use quorate::{Effect, GaveUp};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{DiskFailure, TestCluster, TestNode};
 use tokio::time::{Instant, sleep};

@@ -21,7 +21,7 @@ mod shop;
 mod sweep;
 mod waiting;
 
-use quorate::Effect;
+use quorate::durable::Effect;
 use quorate_regions::prelude::*;
 
 use self::customer::{Customer, Purchase};

@@ -3,8 +3,8 @@
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate::durable::{EffectAttempt, EffectError};
 use quorate::testing::random_below;
-use quorate::{EffectAttempt, EffectError};
 use tokio::time::Instant;
 
 use super::customer::Purchase;

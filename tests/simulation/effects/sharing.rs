@@ -1,7 +1,7 @@
 //! No actor takes the workers of a kind, or the couriers of a name, from the others (F9, D9).
 
 use futures_util::future::try_join_all;
-use quorate_regions::Index;
+use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 use tokio::time::{Instant, sleep};
 

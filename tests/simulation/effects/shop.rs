@@ -2,8 +2,8 @@
 
 use std::cell::{Cell, RefCell};
 
+use quorate::durable::{Effect, EffectAttempt, EffectError, GaveUp};
 use quorate::testing::SimulationError;
-use quorate::{Effect, EffectAttempt, EffectError, GaveUp};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
 use tokio::time::{Instant, sleep};

@@ -10,7 +10,7 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use quorate::Table;
+use quorate::durable::Table;
 use quorate::prelude::*;
 
 use super::model::{Answer, End, Next, Promise, Reply, Save, Script, Way};

@@ -3,8 +3,8 @@
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
+use quorate::host::RefName;
 use quorate::prelude::*;
-use quorate::remote::RefName;
 use quorate::testing::Simulation;
 use tokio::time::sleep;
 

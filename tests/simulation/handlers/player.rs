@@ -4,8 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 
+use quorate::durable::Table;
+use quorate::host::Stateful;
 use quorate::prelude::*;
-use quorate::{Stateful, Table};
 
 use super::model::{End, Promise, Reply, Save, Script, Way};
 use super::store::Connection;
@@ -122,7 +123,7 @@ macro_rules! with_method {
 
 /// Gives a closure the lifetime that the compiler does not infer.
 pub(super) fn maker<
-    M: quorate::Method,
+    M: quorate::sending::Method,
     F: FnOnce(&ActorRef<M::Actor>) -> quorate::Request<'_, M>,
 >(
     make: F,

@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use bytes::Bytes;
+use quorate::durable::{MemoryStore, SaveError, StateStore, StoredState, Storing};
 use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
-use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing};
 
 /// The size of an entry of which a record has room for only one.
 pub(super) const LARGE_BYTES: usize = 20_000;

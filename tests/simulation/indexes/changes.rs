@@ -1,11 +1,13 @@
 //! Fills, deletions, restores and crashes keep an index true, and their deliberate faults do not.
 
 use futures_util::future::join_all;
+use quorate::CallError;
+use quorate::durable::SaveError;
 use quorate::host::ActorMutation;
-use quorate::{CallError, SaveError};
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
+use quorate_regions::ClusterBuilder;
+use quorate_regions::keyed::{Index, IndexError};
 use quorate_regions::testing::{DiskFailure, TestNode};
-use quorate_regions::{ClusterBuilder, Index, IndexError};
 use tokio::time::sleep;
 
 use super::{

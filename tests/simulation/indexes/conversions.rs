@@ -1,6 +1,6 @@
 //! An index follows a state that a new `from` converts (X5).
 
-use quorate_regions::Index;
+use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
 

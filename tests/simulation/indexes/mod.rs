@@ -15,9 +15,9 @@ use std::cell::Cell;
 
 use futures_util::future::try_join_all;
 use quorate::testing::{Simulation, SimulationError};
+use quorate_regions::keyed::{Index, IndexError};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
-use quorate_regions::{Index, IndexError};
 
 use crate::one_node::one_node;
 use crate::{Outcome, observer};

@@ -1,8 +1,8 @@
 //! Reads by key, by range and in pages, in places, and at a distance.
 
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
+use quorate_regions::keyed::{Index, IndexError, IndexQuery};
 use quorate_regions::testing::TestCluster;
-use quorate_regions::{Index, IndexError, IndexQuery};
 use tokio::time::{Instant, sleep};
 
 use super::{

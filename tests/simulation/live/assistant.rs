@@ -1,7 +1,9 @@
 //! An actor that keeps work open in each way: with pipes, reply ports, sources and channels.
 
 use futures_util::{StreamExt as _, stream};
-use quorate::{Policy, ReplyStream, Shutdown, StreamError, StreamSender};
+use quorate::__private::Policy;
+use quorate::lifecycle::Shutdown;
+use quorate::streams::{ReplyStream, StreamError, StreamSender};
 use quorate_regions::prelude::*;
 use tokio::time::sleep;
 

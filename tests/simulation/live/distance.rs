@@ -3,10 +3,11 @@
 use std::cell::RefCell;
 
 use futures_util::future::try_join_all;
+use quorate::durable::MemoryStore;
 use quorate::host::world::delayed_bytes;
+use quorate::streams::{Position, Subscription};
 use quorate::testing::{Simulation, SimulationError, note, random_below};
-use quorate::{MemoryStore, Position, Subscription};
-use quorate_regions::HandOffTarget;
+use quorate_regions::operating::HandOffTarget;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
 use tokio::time::{Instant, sleep};

@@ -1,8 +1,8 @@
 //! A subscription that cannot continue without a gap ends with an error that says why (S13).
 
-use quorate::SubscriptionError::{Failed, Pruned, Replaced};
+use quorate::streams::SubscriptionError::{Failed, Pruned, Replaced};
+use quorate::streams::{Position, Subscription};
 use quorate::testing::{Simulation, SimulationError};
-use quorate::{Position, Subscription};
 use quorate_regions::cli::{self, Exit};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};

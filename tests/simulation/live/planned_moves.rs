@@ -3,9 +3,10 @@
 use std::cell::Cell;
 
 use futures_util::future::try_join_all;
+use quorate::lifecycle::Shutdown;
+use quorate::streams::StreamError;
 use quorate::testing::{Simulation, note};
-use quorate::{Shutdown, StreamError};
-use quorate_regions::HandOffTarget;
+use quorate_regions::operating::HandOffTarget;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::{Instant, sleep};

@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use quorate::{Position, Subscription, SubscriptionError};
+use quorate::streams::{Position, Subscription, SubscriptionError};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
 use tokio::runtime::Handle;

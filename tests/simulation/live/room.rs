@@ -1,6 +1,7 @@
 //! The room of the manual, which publishes its lines in each way that an actor can save.
 
-use quorate::{Events, Position, ReadError, Subscription, SubscriptionError, Table};
+use quorate::durable::{ReadError, Table};
+use quorate::streams::{Events, Position, Subscription, SubscriptionError};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
 

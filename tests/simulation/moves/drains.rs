@@ -1,7 +1,7 @@
 //! A node that drains starts no actor, and waits until its actors run on other nodes.
 
 use quorate::testing::{Simulation, random_below};
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, timeout};
 

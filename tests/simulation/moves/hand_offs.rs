@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use quorate::Name;
 use quorate::testing::Simulation;
-use quorate_regions::HandOffError;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
+use quorate_regions::operating::HandOffError;
 use tokio::time::sleep;
 
 use super::scripted::{SINGLETON, START_TIME, STOP_TIME, Step, forget_steps, seen, until_seen};

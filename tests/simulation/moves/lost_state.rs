@@ -1,7 +1,7 @@
 //! A holder whose start state lies only in a silent region releases its lease (L35).
 
 use quorate::testing::Simulation;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use tokio::time::sleep;
 
 use super::scripted::SINGLETON;

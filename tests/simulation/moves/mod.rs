@@ -19,8 +19,8 @@ mod spreading;
 use std::error::Error;
 use std::time::Duration;
 
+use quorate_regions::operating::{HandOffError, HandOffTarget, HandedOff};
 use quorate_regions::testing::{TestCluster, TestNode};
-use quorate_regions::{HandOffError, HandOffTarget, HandedOff};
 use tokio::time::sleep;
 
 use self::scripted::SINGLETON;

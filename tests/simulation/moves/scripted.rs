@@ -5,7 +5,7 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
-use quorate::Shutdown;
+use quorate::lifecycle::Shutdown;
 use quorate::testing::note;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;

@@ -23,7 +23,7 @@ fn run(scenario: impl AsyncFn() -> Outcome + Sync) {
 async fn holders(asked: &TestNode) -> Result<Vec<(String, u64)>, SimulationError> {
     let status = asked.cluster().status().await.ok_or("it has stopped")?;
     let holders = status.singletons.iter().filter_map(|it| it.holder.as_ref());
-    let place = |it: &quorate_regions::HolderStatus| {
+    let place = |it: &quorate_regions::operating::HolderStatus| {
         let place = format!("{}/{}", it.region.as_ref()?, it.node.as_ref()?);
         Some((place, it.epoch.0))
     };

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use quorate::ActorRef;
 use quorate::testing::Simulation;
+use quorate_protocol::mutations::Mutation;
 use quorate_regions::config::ConfigBuilder;
-use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::{Instant, sleep};
 

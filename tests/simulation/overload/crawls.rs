@@ -4,8 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use futures_util::future::try_join_all;
+use quorate::streams::{ReplyStream, StreamSender};
 use quorate::testing::{Simulation, SimulationError};
-use quorate::{ReplyStream, StreamSender};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 use tokio::time::sleep;

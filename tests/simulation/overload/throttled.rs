@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use quorate::testing::Simulation;
-use quorate_regions::HandOffTarget;
+use quorate_regions::operating::HandOffTarget;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
 use tokio::time::{Instant, sleep};

@@ -8,10 +8,10 @@ mod store;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
+use quorate::durable::{ReadError, Table};
 use quorate::host::ActorMutation;
 use quorate::prelude::*;
 use quorate::testing::{Simulation, random_below};
-use quorate::{ReadError, Table};
 use tokio::task::JoinSet;
 
 use self::store::{UnreliableStore, pause};

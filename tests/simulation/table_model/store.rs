@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
+use quorate::durable::{MemoryStore, SaveError, StateStore, StoredState, Storing};
+use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, WallClock};
 use quorate::testing::random_below;
-use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing, WallClock};
 
 #[derive(Clone, Default)]
 pub(super) struct UnreliableStore(Arc<Shared>);

@@ -1,7 +1,7 @@
 //! A deliberate fault for each rule on which saved histories depend.
 
 use quorate::host::ActorMutation;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 
 use super::{calls, stalls, steps, sweep};
 use crate::planted::is_found;

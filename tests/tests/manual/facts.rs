@@ -29,10 +29,10 @@ fn the_configuration_places_billing_as_the_text_says() {
     // The times in the text.
     assert_eq!(config.timings.lease.as_secs(), 4);
     assert_eq!(config.timings.stop_budget.as_millis(), 400);
-    let timing = quorate_regions::lease::Timing::DEFAULT;
+    let timing = quorate_protocol::lease::Timing::DEFAULT;
     assert_eq!(timing.term, config.timings.lease);
     assert_eq!(timing.renew_interval(), config.timings.lease / 4);
-    assert_eq!(quorate::DEFAULT_CALL_TIMEOUT.as_secs(), 5);
+    assert_eq!(quorate::sending::DEFAULT_CALL_TIMEOUT.as_secs(), 5);
     assert_eq!(
         quorate::remote::session::Heartbeat::default()
             .dead_after

@@ -18,15 +18,12 @@ pub mod cluster;
 #[cfg(feature = "slow")]
 pub mod databases;
 pub mod disks;
-pub mod formation;
 pub mod gateway;
 pub mod joining;
 pub mod keyed;
-pub mod lease_sim;
 pub mod operator;
 pub mod postgres;
 pub mod process;
-pub mod record_sim;
 pub mod refs;
 pub mod replica;
 pub mod sharding;

@@ -13,10 +13,11 @@ mod subscriptions;
 use std::sync::Arc;
 
 use futures_util::StreamExt as _;
+use quorate::durable::Lease;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
+use quorate::streams::{ReplyStream, StreamError};
 use quorate::testing::TestLease;
-use quorate::{Lease, ReplyStream, StreamError};
 
 use self::room::{Outside, Room};
 

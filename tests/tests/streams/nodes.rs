@@ -1,9 +1,9 @@
 //! Streams on their way between nodes, and between versions of a program.
 
 use futures_util::FutureExt as _;
-use quorate::ReplyStream;
-use quorate::StreamError::{Failed, Interrupted};
 use quorate::prelude::*;
+use quorate::streams::ReplyStream;
+use quorate::streams::StreamError::{Failed, Interrupted};
 use quorate::testing::SchemaCheck;
 use tests::simulate;
 

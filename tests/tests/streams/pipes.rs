@@ -2,9 +2,9 @@
 
 use std::sync::atomic::Ordering::SeqCst;
 
-use quorate::StreamError::Interrupted;
 use quorate::host::Freeze;
 use quorate::prelude::*;
+use quorate::streams::StreamError::Interrupted;
 use tokio::join;
 use tokio::time::{Instant, sleep};
 

@@ -2,9 +2,9 @@
 
 use std::sync::atomic::Ordering::SeqCst;
 
-use quorate::StreamError::{Abandoned, Interrupted, TooMany};
-use quorate::TASKS_MAX;
+use quorate::background::TASKS_MAX;
 use quorate::prelude::*;
+use quorate::streams::StreamError::{Abandoned, Interrupted, TooMany};
 use tokio::time::sleep;
 
 use super::{SECOND, World, near_and_far, rest, waits};

@@ -4,8 +4,9 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 
 use futures_util::{StreamExt as _, stream};
+use quorate::durable::Table;
 use quorate::prelude::*;
-use quorate::{Events, Position, ReplyStream, StreamSender, Table};
+use quorate::streams::{Events, Position, ReplyStream, StreamSender};
 use tests::scripted_store::ScriptedStore;
 use tokio::sync::watch;
 use tokio::time::sleep;

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::SeqCst;
 
 use futures_util::future::join_all;
 use quorate::prelude::*;
-use quorate::{Position, Subscription, SubscriptionError};
+use quorate::streams::{Position, Subscription, SubscriptionError};
 use tokio::time::{Instant, sleep};
 
 use super::{SECOND, World, near_and_far, waits};

@@ -38,7 +38,7 @@ impl<A: Actor> Context<A> {
     ///
     /// The child is never restarted, whatever its spec says, and its failure does not end this
     /// actor. For restarts, make the child a supervisor. When the child ends, the `#[down]` hook
-    /// gets a [`Down`](crate::Down) with its true reason, however early that is.
+    /// gets a [`Down`](crate::lifecycle::Down) with its true reason, however early that is.
     ///
     /// The child never outlives this incarnation. All children are stopped at the same time, when
     /// this actor ends or is reinitialised. That happens after its `#[stopped]`, which can still

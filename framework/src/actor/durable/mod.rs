@@ -36,9 +36,9 @@ mod view;
 pub use self::callbacks::MethodTaking;
 pub(crate) use self::effects::EffectRunners;
 pub use self::effects::MovingEffects;
-pub use self::effects::{
-    AnswerMethod, Effect, EffectAttempt, EffectError, EffectFunction, EffectRun, Progress,
-    StreamingEffect, StreamingRun, UnsavedEffect,
+pub(crate) use self::effects::{
+    Effect, EffectAttempt, EffectError, EffectFunction, EffectRun, Progress, StreamingEffect,
+    StreamingRun, UnsavedEffect,
 };
 pub(crate) use self::events::{EventPage, LiveEvent, NoEvents};
 pub use self::events::{Events, InvalidPosition, Position};
@@ -48,7 +48,7 @@ pub(crate) use self::parts::Durable;
 pub(crate) use self::reminders::{Alarm, ErasedReader};
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
-pub use self::sends::{DurableCall, DurableMessage, EncodedMessage};
+pub use self::sends::{DurableMessage, EncodedMessage};
 pub use self::tables::{ReadError, Table, TableCursor};
 pub use self::view::StateView;
 use crate::actor::Actor;

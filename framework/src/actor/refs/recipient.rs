@@ -145,7 +145,7 @@ impl<T, R> Recipient<T, R> {
         self.sender.actor().is_closed()
     }
 
-    /// See [`Redirector::fail_as_absent`](crate::Redirector::fail_as_absent).
+    /// See [`Redirector::fail_as_absent`](crate::sending::Redirector::fail_as_absent).
     pub(crate) fn is_absent(&self) -> bool {
         self.sender.actor().is_absent()
     }

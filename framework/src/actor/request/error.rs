@@ -108,7 +108,7 @@ pub enum CallError {
     KeyReused,
     /// The idempotency key has more than 256 bytes. Not sent.
     KeyTooLong,
-    /// The [first attempt](crate::OnceCall::first_attempt) is older than the idempotency keys that
+    /// The [first attempt](crate::durable::OnceCall::first_attempt) is older than the idempotency keys that
     /// the actor remembers. The method has not run for this attempt, but may have run for an
     /// earlier one.
     TooOld,

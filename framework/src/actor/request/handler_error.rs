@@ -50,10 +50,10 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// [`CallError::TooLong`]: crate::CallError::TooLong
 /// [`CallError::TooManyKeys`]: crate::CallError::TooManyKeys
 /// [`CallError::TooOld`]: crate::CallError::TooOld
-/// [`InvalidPosition`]: crate::InvalidPosition
-/// [`SubscriptionError::Pruned`]: crate::SubscriptionError::Pruned
-/// [`SubscriptionError::Refused`]: crate::SubscriptionError::Refused
-/// [`SubscriptionError::Replaced`]: crate::SubscriptionError::Replaced
+/// [`InvalidPosition`]: crate::streams::InvalidPosition
+/// [`SubscriptionError::Pruned`]: crate::streams::SubscriptionError::Pruned
+/// [`SubscriptionError::Refused`]: crate::streams::SubscriptionError::Refused
+/// [`SubscriptionError::Replaced`]: crate::streams::SubscriptionError::Replaced
 ///
 /// ```
 /// use quorate::{CallError, HandlerError};

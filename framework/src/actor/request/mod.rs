@@ -41,7 +41,7 @@ pub(crate) mod reply;
 use std::time::Duration;
 
 pub use self::call::Call;
-pub use self::cast::CastWhenRoom;
+pub(crate) use self::cast::CastWhenRoom;
 pub use self::delayed::Delayed;
 pub(crate) use self::error::Refusal;
 pub use self::error::{CallError, CastError};
@@ -96,7 +96,7 @@ impl<'a, M: Method> Request<'a, M> {
     /// clock would slow each call down.
     ///
     /// A deadline does not interrupt code that blocks its thread. When the caller runs the handler
-    /// [inline](crate::InlineCalls), the call lasts until the handler returns or waits, however
+    /// [inline](crate::sending::InlineCalls), the call lasts until the handler returns or waits, however
     /// short the timeout. Declare actors that block `#[actor(inline_calls = off)]`.
     ///
     /// If the reply has arrived by the time the call is polled, it is returned, even after the
@@ -130,7 +130,7 @@ impl<'a, M: Method> Request<'a, M> {
     ///
     /// Waiting senders get room in the order of their arrival, and give up after the
     /// [timeout](Self::timeout). Before it waits, the sender may run the actor and others that wait
-    /// on its thread, see [`InlineCalls`](crate::InlineCalls).
+    /// on its thread, see [`InlineCalls`](crate::sending::InlineCalls).
     ///
     /// Another node [accepts a burst](crate::remote#full-mailboxes) before it makes a sender wait.
     /// Use calls if the sender must not run ahead of the actor.

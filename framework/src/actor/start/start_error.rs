@@ -23,7 +23,7 @@ pub enum StartError {
         /// The reason.
         reason: ExitReason,
     },
-    /// `#[init]` returned `None` or [`Start::Ignore`](crate::Start::Ignore): the actor is not
+    /// `#[init]` returned `None` or [`Start::Ignore`](crate::lifecycle::Start::Ignore): the actor is not
     /// wanted (OTP: ignore).
     Ignored,
     /// Another actor of the system has this name.

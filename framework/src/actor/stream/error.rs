@@ -15,7 +15,7 @@ pub enum StreamError {
     /// [`ExitReason::Gone`] says that the stream has another reader, was not read within 30 s of
     /// leaving its node, or comes from a saved state or a [`once`](crate::Request::once) call.
     Interrupted(ExitReason),
-    /// The sender was dropped without [`finish`](crate::StreamSender::finish), or a save failed.
+    /// The sender was dropped without [`finish`](crate::streams::StreamSender::finish), or a save failed.
     Abandoned,
     /// The actor, or the session to its node, has too many streams. No item was delivered.
     TooMany,

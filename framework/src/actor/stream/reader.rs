@@ -23,7 +23,7 @@ use crate::runtime::lock::Mutex;
 ///
 /// Until its first poll, a stream can be passed on in any message. Once it has left its node, it
 /// must be polled within 30 s. It ends with the incarnation of its actor. Use a
-/// [`Subscription`](crate::Subscription) for events that continue across incarnations.
+/// [`Subscription`](crate::streams::Subscription) for events that continue across incarnations.
 #[must_use = "dropping a stream cancels it"]
 pub struct ReplyStream<T> {
     pub(crate) source: StreamSource<T>,

@@ -13,7 +13,7 @@ use crate::actor::request::reply::why_dropped;
 use crate::actor::turn::sends;
 use crate::header::exit::ExitReason;
 
-/// The sending end of a [`ReplyStream`](crate::ReplyStream), from
+/// The sending end of a [`ReplyStream`](crate::streams::ReplyStream), from
 /// [`Context::channel`](crate::Context::channel). Any task may use it.
 ///
 /// Only [`finish`](Self::finish) tells the reader that the stream is complete. After a drop, the

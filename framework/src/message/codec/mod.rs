@@ -43,7 +43,7 @@ use super::{Archiver, DecodeError, Message};
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot travel between nodes",
     label = "not a message",
-    note = "if it is yours, annotate it with `#[message]`; a type parameter needs the bound `quorate::Encodable`"
+    note = "if it is yours, annotate it with `#[message]`; a type parameter needs the bound `quorate::message::Encodable`"
 )]
 pub trait Encodable: Sized + Send + 'static {
     #[doc(hidden)]

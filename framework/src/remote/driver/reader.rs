@@ -24,14 +24,10 @@ use crate::message::Body;
 use crate::remote::protocol::action::{Action, Pulse};
 use crate::remote::protocol::flow::{CREDIT_ID, Credit};
 use crate::remote::transport::socket::Connection;
-use crate::remote::wire::convert;
 use crate::remote::wire::frame::{Frame, Outcome, Reply, RequestHead};
 use crate::remote::wire::incoming::Incoming;
-use crate::remote::{CloseReason, code, streams, tick};
-
-/// In earlier releases, a session stopped reading for up to this long when it found a mailbox full.
-#[deprecated(note = "a message now waits for room without a timeout of its own")]
-pub const FULL_MAILBOX_TIMEOUT: Duration = Duration::from_millis(100);
+use crate::remote::wire::{code, convert};
+use crate::remote::{CloseReason, streams, tick};
 
 /// The reader yields after a read of at least this many bytes, so that the actors handle the
 /// messages while they are still in the processor's cache.

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::session::Handles;
 #[cfg(doc)]
 use super::session::{Heartbeat, Session};
-use crate::remote::code;
+use crate::remote::wire::code;
 use crate::remote::wire::frame::{Frame, Outcome, Refused, Reply, RequestHead};
 use crate::remote::wire::header::FrameError;
 

@@ -16,7 +16,7 @@
 //! then puts off its ping for a configured pause. Bytes from the peer return a pinged end to
 //! listening.
 //!
-//! These are the rules W34 to W36 and W47 of the [wire format](crate::remote::wire_format). Pure.
+//! These are the rules W34 to W36 and W47 of the wire format. Pure.
 
 use std::time::{Duration, Instant};
 

@@ -10,7 +10,7 @@
 //! `Action` and `Pulse` are instructions to the *driver*, the code that owns the socket.
 //! `Leftovers` are the callers, lookups and monitors that still waited when the session closed.
 //!
-//! The rules that both ends keep are W15 to W38 of the [wire format](crate::remote::wire_format).
+//! The rules that both ends keep are W15 to W38 of the wire format.
 //! This module applies them: it numbers requests, matches answers with their callers, and ends the
 //! session after a violation. Each table has a bound with a name.
 //!
@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 pub use super::action::{Action, CloseReason, Leftovers, Pulse};
 use super::liveness::{Liveness, Silence};
 use super::number_map::NumberMap;
-use crate::remote::code;
+use crate::remote::wire::code;
 use crate::remote::wire::frame::{Frame, Outcome, Refused};
 
 /// Calls of one end that may wait for their replies in one session.

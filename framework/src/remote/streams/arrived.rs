@@ -17,7 +17,7 @@ use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::lease::fencing::FencingToken;
 use crate::remote::driver::open_session::OpenSession;
-use crate::remote::frame::RequestHead;
+use crate::remote::wire::frame::RequestHead;
 
 /// The streams that this end of a session reads, or may come to read.
 #[derive(Default)]

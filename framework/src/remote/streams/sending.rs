@@ -24,8 +24,8 @@ use crate::lease::fencing::FencingToken;
 use crate::message::schema::{Conversion, Layout, Mismatch};
 use crate::message::{Body, EncodeError};
 use crate::remote::driver::open_session::OpenSession;
-use crate::remote::frame::{Reply, RequestHead};
-use crate::remote::outgoing::{AppendError, Outgoing};
+use crate::remote::wire::frame::{Reply, RequestHead};
+use crate::remote::wire::outgoing::{AppendError, Outgoing};
 use crate::runtime::erased::erased;
 use crate::runtime::lock::Mutex;
 

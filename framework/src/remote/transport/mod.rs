@@ -8,7 +8,7 @@
 //! refusal_log    the log of refused peers
 //! ```
 
-pub(super) mod peer_check;
+pub(crate) mod peer_check;
 pub(super) mod refusal_log;
 pub(super) mod socket;
 pub(super) mod tcp;

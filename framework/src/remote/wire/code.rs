@@ -1,6 +1,6 @@
 //! The codes in answers, refusals, `Down`s and goodbyes.
 //!
-//! They are part of the [wire format](crate::remote::wire_format): a number is never given a second
+//! They are part of the wire format: a number is never given a second
 //! meaning. An unknown code is kept with its number and its text, because a newer peer may know
 //! more codes.
 

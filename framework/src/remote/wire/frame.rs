@@ -2,7 +2,7 @@
 //!
 //! The body of a request or a reply consists of a *head* (fixed fields) and an *archive* (the
 //! arguments or the reply, encoded by rkyv). The layout, byte for byte, is in
-//! [`wire_format`](crate::remote::wire_format).
+//! `docs/internals/wire-format.md`.
 //!
 //! Pure: parses and builds bytes, keeps no state and reads no socket. [`super::incoming`] cuts a
 //! stream into frames, and [`super::outgoing`] builds the stream. The bodies of the three `Hello`
@@ -43,10 +43,6 @@ pub struct RequestHead {
     /// The trace within which the message was sent.
     pub trace: Option<TraceParent>,
 }
-
-/// The former name of [`RequestHead`].
-#[deprecated(note = "renamed to `RequestHead`")]
-pub type Request = RequestHead;
 
 /// The bytes before the archive of a request.
 #[derive(Clone, Copy, Debug)]

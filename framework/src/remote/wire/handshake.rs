@@ -9,7 +9,7 @@
 //!
 //! Each refusal carries the values of the end that refuses. So the log of either node shows both
 //! ends' values, and an operator sees what to change. The layout of the three bodies is in
-//! [`wire_format`](crate::remote::wire_format).
+//! `docs/internals/wire-format.md`.
 //!
 //! Pure: bytes in, decisions out. It proves the identity of neither end: TLS does that before.
 

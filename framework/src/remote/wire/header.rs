@@ -4,7 +4,7 @@
 //! a body begins. In a request or a reply, the head is followed by an *archive*: a value encoded by
 //! rkyv.
 //!
-//! The layout is in [`wire_format`](crate::remote::wire_format). Pure: reads no socket and keeps no
+//! The layout is in `docs/internals/wire-format.md`. Pure: reads no socket and keeps no
 //! state.
 
 /// Bytes of a frame's header.
@@ -269,8 +269,8 @@ impl FrameHeader {
         bytes
     }
 
-    /// Checks the header before any memory is reserved for its body (rule W6 of the [wire
-    /// format](crate::remote::wire_format)).
+    /// Checks the header before any memory is reserved for its body (rule W6 of the wire
+    /// format).
     ///
     /// # Errors
     /// Every [`FrameError`] but those about the body's content. The magic is checked first, so that

@@ -1,4 +1,4 @@
-//! The bytes of a session. Pure code; [`wire_format`](super::wire_format) is its specification.
+//! The bytes of a session. Pure code; `docs/internals/wire-format.md` is its specification.
 //!
 //! ```text
 //! frame, header        the kinds of frames, and their bytes
@@ -16,5 +16,7 @@ pub(super) mod header;
 pub mod incoming;
 pub mod outgoing;
 mod series;
+#[cfg(test)]
+mod specification_tests;
 
 pub(crate) use self::series::SERIES_BYTES;

@@ -1,6 +1,6 @@
 //! A series: casts that share one frame and its checksums. They must have the same *head*, the
-//! fixed fields such as target and method (rule W46 of the [wire
-//! format](crate::remote::wire_format)).
+//! fixed fields such as target and method (rule W46 of the wire
+//! format).
 //!
 //! Pure. [`Outgoing`](super::outgoing::Outgoing) writes a series, and
 //! [`Incoming`](super::incoming::Incoming) returns each of its casts as a frame of its own.

@@ -18,7 +18,7 @@ static ARGUMENTS: Schema = Schema::Arguments(
     &[&Schema::Of("result", &[&Schema::Enum(&[]), GaveUp::SCHEMA])],
 );
 
-/// The answer of an [`Effect`](crate::Effect) that has not succeeded, and is not tried again.
+/// The answer of an [`Effect`](crate::durable::Effect) that has not succeeded, and is not tried again.
 #[quorate::message]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GaveUp {

@@ -24,7 +24,7 @@ use crate::storage::{SaveError, StoredState};
 /// Keeps a state in a file, for an actor that always runs on this machine. One actor at a time may
 /// use the file.
 ///
-/// Once the actor's [tables](crate::Table) or [idempotency keys](crate::Request::once) exceed 4
+/// Once the actor's [tables](crate::durable::Table) or [idempotency keys](crate::Request::once) exceed 4
 /// KiB, they are stored in a folder beside the file, with `.rows` at the end of its name. Copy,
 /// move and restore the file and the folder only together, and while the actor does not run. If the
 /// file is missing beside the folder, or is older than the folder, the start fails and changes

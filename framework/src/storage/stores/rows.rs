@@ -11,7 +11,7 @@ use super::Storing;
 pub const ROW_KEY_BYTES_MAX: usize = 600;
 
 /// Keeps the rows of one actor, grouped into *spaces*. The store must also delete a space as soon
-/// as the actor's confirmed record no longer [names](crate::StoredState::may_name) it (T8). That
+/// as the actor's confirmed record no longer [names](crate::durable::StoredState::may_name) it (T8). That
 /// deletion must come after all calls of `create` and `write` that preceded the save of that
 /// record.
 pub trait RowStore: Send + Sync + 'static {

@@ -17,7 +17,7 @@ const BYTES: u8 = 0x01;
 const STRING: u8 = 0x02;
 const ZERO: u8 = 0x20;
 
-/// A type that can be the key of a [`Table`](crate::Table): an integer, a `String`,
+/// A type that can be the key of a [`Table`](crate::durable::Table): an integer, a `String`,
 /// a `Vec<u8>`, a `[u8; N]`, or a tuple of two to four keys. With the feature `uuid`, also a
 /// `Uuid`.
 ///

@@ -266,7 +266,7 @@ impl<A: Actor> Drop for PooledWorker<A> {
 
 builtin_supervisor!(
     [A: Actor] Pool<A>,
-    "quorate::Pool",
+    "quorate::pools::Pool",
     PoolHandle<A> { raw, shared }
 );
 

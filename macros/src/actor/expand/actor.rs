@@ -38,7 +38,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         .messages
         .iter()
         .map(|message| message.ident.unraw().to_string());
-    let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>);
+    let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::__private::ActorPolicy>);
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
     let (pipelined, renamed) = (pipelined(actor), renamed(actor));
     let error_formats = error_formats(actor);
@@ -46,7 +46,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
     let where_send = where_send(actor);
     let (generics, _) = declared(actor);
     let addressable = (!actor.options.local)
-        .then(|| quote!(impl #generics ::quorate::Addressable for #ty #where_send {}));
+        .then(|| quote!(impl #generics ::quorate::__private::Addressable for #ty #where_send {}));
     quote! {
         #addressable
 
@@ -56,7 +56,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             type Handle = #handle;
             const NAME: &'static str = #name;
             const WIRE: ::core::option::Option<::quorate::__private::ActorWire<Self>> = #wire;
-            const POLICY: ::quorate::Policy = #policy::POLICY;
+            const POLICY: ::quorate::__private::Policy = #policy::POLICY;
             const SAYS_PERMANENT: bool = #policy::SAYS_PERMANENT;
             const METHODS: &'static [&'static str] = &[#(#names),*];
             #state
@@ -306,13 +306,13 @@ fn hooks(actor: &Actor) -> TokenStream {
     let down = hooks.down.as_ref().map(|hook| {
         let call = hook_call(actor, hook);
         quote! {
-            async fn down(&mut self, __event: ::quorate::Down, __cx: &mut ::quorate::Context<Self>) { #call }
+            async fn down(&mut self, __event: ::quorate::lifecycle::Down, __cx: &mut ::quorate::Context<Self>) { #call }
         }
     });
     let info = hooks.info.as_ref().map(|hook| {
         let call = hook_call(actor, hook);
         quote! {
-            async fn info(&mut self, __event: ::quorate::Info, __cx: &mut ::quorate::Context<Self>) { #call }
+            async fn info(&mut self, __event: ::quorate::lifecycle::Info, __cx: &mut ::quorate::Context<Self>) { #call }
         }
     });
     let continued = hooks.continued.as_ref().map(|hook| {

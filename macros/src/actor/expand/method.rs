@@ -315,8 +315,8 @@ fn older_arguments(actor: &Actor, message: &Message, older: &Type) -> TokenStrea
 fn id_and_shape(actor: &Actor, name: &str, method: &TokenStream) -> TokenStream {
     let ty = &actor.ty;
     quote! {
-        id: ::quorate::remote::shape::message_id(<#ty as ::quorate::Actor>::NAME, #name),
-        shape: ::quorate::remote::shape::message_shape(
+        id: ::quorate::__private::shape::message_id(<#ty as ::quorate::Actor>::NAME, #name),
+        shape: ::quorate::__private::shape::message_shape(
             <<#method as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SHAPE,
             <#method as ::quorate::__private::HasReply>::SHAPE,
         ),

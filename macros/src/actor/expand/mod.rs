@@ -109,9 +109,9 @@ fn docs(attributes: &[&syn::Attribute], otherwise: &str) -> TokenStream {
 fn held_type(param: &Param) -> TokenStream {
     let ty = &param.ty;
     match &param.kind {
-        ParamKind::Archived(ty) => quote!(::quorate::Archive<#ty>),
-        ParamKind::Text => quote!(::quorate::message::Text),
-        ParamKind::Bytes => quote!(::quorate::message::Bytes),
+        ParamKind::Archived(ty) => quote!(::quorate::message::Archive<#ty>),
+        ParamKind::Text => quote!(::quorate::__private::Text),
+        ParamKind::Bytes => quote!(::quorate::__private::Bytes),
         _ => quote!(#ty),
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         ::quorate::__if_the_name_is_taken_write_handle_eq_OtherName_in_the_actor_attribute! {
             #[doc = #handle_doc]
             #allow_lints
-            pub struct #handle #generics (::quorate::RawRef<#ty>) #bounds;
+            pub struct #handle #generics (::quorate::__private::RawRef<#ty>) #bounds;
         }
     }
 }
@@ -80,12 +80,12 @@ pub(super) fn requests(actor: &Actor) -> TokenStream {
             }
         }
 
-        impl #generics ::quorate::ActorHandle<#ty> for #handle #where_send {
-            fn from_raw(__raw: ::quorate::RawRef<#ty>) -> Self {
+        impl #generics ::quorate::__private::ActorHandle<#ty> for #handle #where_send {
+            fn from_raw(__raw: ::quorate::__private::RawRef<#ty>) -> Self {
                 Self(__raw)
             }
 
-            fn raw(&self) -> &::quorate::RawRef<#ty> {
+            fn raw(&self) -> &::quorate::__private::RawRef<#ty> {
                 &self.0
             }
         }
@@ -172,9 +172,9 @@ fn request(actor: &Actor, message: &Message) -> TokenStream {
 fn parameter(param: &Param) -> TokenStream {
     let (name, ty) = (&param.name, &param.ty);
     match &param.kind {
-        ParamKind::Archived(ty) => quote!(#name: impl ::quorate::IntoArchived<#ty>),
-        ParamKind::Text => quote!(#name: impl ::core::convert::Into<::quorate::message::Text>),
-        ParamKind::Bytes => quote!(#name: impl ::core::convert::Into<::quorate::message::Bytes>),
+        ParamKind::Archived(ty) => quote!(#name: impl ::quorate::message::IntoArchived<#ty>),
+        ParamKind::Text => quote!(#name: impl ::core::convert::Into<::quorate::__private::Text>),
+        ParamKind::Bytes => quote!(#name: impl ::core::convert::Into<::quorate::__private::Bytes>),
         _ => quote!(#name: #ty),
     }
 }
@@ -184,7 +184,7 @@ fn conversion(param: &Param) -> Option<TokenStream> {
     let name = &param.name;
     match &param.kind {
         ParamKind::Archived(_) => {
-            Some(quote!(let #name = ::quorate::IntoArchived::into_archived(#name);))
+            Some(quote!(let #name = ::quorate::message::IntoArchived::into_archived(#name);))
         }
         ParamKind::Text | ParamKind::Bytes => {
             Some(quote!(let #name = ::core::convert::Into::into(#name);))

@@ -28,7 +28,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         let (state, read_older) = (&types.own, types.read_older());
         quote! {
             #(#cfgs)*
-            impl #generics ::quorate::Stateful<#state> for #ty #where_send { #read_older }
+            impl #generics ::quorate::__private::Stateful<#state> for #ty #where_send { #read_older }
         }
     });
     let one_state = state_types(actor).map(|types| types.only_one());
@@ -57,7 +57,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             pub fn spec_with<#function, #start>(start: #function) -> ::quorate::ChildSpec<Self>
             where
                 #function: ::core::ops::Fn() -> #start + ::core::marker::Send + ::core::marker::Sync + 'static,
-                #start: ::quorate::IntoStart<Self>,
+                #start: ::quorate::__private::IntoStart<Self>,
             {
                 ::quorate::ChildSpec::new(start)
             }
@@ -143,20 +143,20 @@ fn into_start(actor: &Actor, init: &Hook, call: &TokenStream) -> TokenStream {
     let ty = &actor.ty;
     let name = last_segment(&init.output).map(|it| &it.ident);
     if name.is_some_and(|it| *it == ty.ident || it == "Option" || it == "Start") {
-        return quote!(::quorate::IntoStart::into_start(#call));
+        return quote!(::quorate::__private::IntoStart::into_start(#call));
     }
     quote! {
         use ::quorate::__private::LogSources as _;
         let __started = #call;
         (&&&::quorate::__private::InitProbe(&__started)).__log_sources(<#ty as ::quorate::Actor>::NAME);
-        ::quorate::IntoStart::into_start(__started)
+        ::quorate::__private::IntoStart::into_start(__started)
     }
 }
 
 /// Generates the constants of `Actor` that describe its state.
 pub(super) fn state_constants(actor: &Actor) -> TokenStream {
     let ty = &actor.ty;
-    let field = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>::FIELD_WITH_SAVED);
+    let field = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::__private::ActorPolicy>::FIELD_WITH_SAVED);
     let schemas = state_types(actor).map(|types| {
         let schemas = types.schemas();
         quote!(const SAVED_SCHEMAS: &'static [&'static ::quorate::__private::Schema] = #schemas;)

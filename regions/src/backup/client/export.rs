@@ -4,7 +4,7 @@
 use std::io;
 use std::path::Path;
 
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use quorate::host::{EntryContent, ReplyFacts, UnsentFacts};
 use serde_json::json;
 

@@ -22,7 +22,8 @@ use crate::format::FormatVersion;
 use crate::lease::RegionSet;
 use crate::node::no_inspector;
 use crate::os::{random, wall_clock};
-use crate::{Client, Config, MemberStatus, format};
+use crate::report::MemberStatus;
+use crate::{Client, Config, format};
 
 /// Time limit for one request, which may have to stop actors.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::{RowRange, SpaceId};
-use quorate::{SaveError, StoredState};
 use tokio::time::Instant;
 
 use super::NodeBackups;

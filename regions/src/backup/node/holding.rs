@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use super::pause::busy_actor;
 use super::{NodeBackups, OwnRegion};
 use crate::backup::protocol::{BackupError, HoldReport, ItemWrite, Part, WriteReport};
 use crate::hosting::{HoldForm, KILL_AFTER, SavedHold};
@@ -56,7 +57,7 @@ impl NodeBackups {
         };
         let (deadline, mut busy) = (Instant::now() + KILL_AFTER, None);
         while busy.is_none() && !data.lease.is_at_rest() {
-            busy = (Instant::now() >= deadline).then(|| part.busy_actor(&data));
+            busy = (Instant::now() >= deadline).then(|| busy_actor(part, &data));
             sleep(LOOK_INTERVAL).await;
         }
         Ok(HoldReport { is_inherited, busy })

@@ -146,7 +146,7 @@ impl Pause {
             busy.retain_mut(|it| !(it.is_at_rest() && (!marks || it.mark(&self.room))));
             let PausedPart { part, data, .. } = busy.first()?;
             if Instant::now() >= deadline {
-                return Some(part.busy_actor(data));
+                return Some(busy_actor(part, data));
             }
             sleep(LOOK_INTERVAL).await;
         }
@@ -186,17 +186,12 @@ impl Pause {
     }
 }
 
-impl Part {
-    /// Describes an actor that keeps this part from coming to rest.
-    pub(super) fn busy_actor(&self, data: &HeldData) -> String {
-        match data
-            .actors
-            .busy_key()
-            .filter(|_| !quorate::host::hides_keys_of(&self.name))
-        {
-            Some(key) => format!("the key {key:?} of {}", self.name),
-            None => self.name.clone(),
-        }
+/// Describes an actor that keeps a part from coming to rest.
+pub(super) fn busy_actor(part: &Part, data: &HeldData) -> String {
+    let key = data.actors.busy_key();
+    match key.filter(|_| !quorate::host::hides_keys_of(&part.name)) {
+        Some(key) => format!("the key {key:?} of {}", part.name),
+        None => part.name.clone(),
     }
 }
 

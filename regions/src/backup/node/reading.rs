@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use quorate::durable::{SaveError, StoredState, Storing};
 use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SavedEntries, SpaceId};
-use quorate::{SaveError, StoredState, Storing};
 use tokio::time::Instant;
 
 use super::NodeBackups;

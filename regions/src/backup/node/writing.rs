@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::{Readability, RestoredRecord, RowKey};
-use quorate::{SaveError, StoredState};
 
 use super::NodeBackups;
 use crate::backup::protocol::{

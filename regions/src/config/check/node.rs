@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use super::super::host_port::HostPort;
 use super::super::problem_kind::ProblemKind;
+use crate::id::HostPort;
 
 use super::super::schema::{NodeConfig, NodeKeys};
 use super::regions::Regions;

@@ -7,7 +7,7 @@ use trust_dns_resolver::TokioResolver;
 use trust_dns_resolver::net::{DnsError, NetError};
 use trust_dns_resolver::proto::rr::{Name, RecordType};
 
-use crate::config::HostPort;
+use crate::id::HostPort;
 
 use super::super::cache::REFRESH_MAX;
 use super::{Found, seconds};

@@ -22,7 +22,7 @@ use trust_dns_resolver::TokioResolver;
 use trust_dns_resolver::net::{DnsError, NetError};
 use trust_dns_resolver::proto::rr::Name;
 
-use crate::config::HostPort;
+use crate::id::HostPort;
 
 use super::cache::{EMPTY_REFRESH_MAX, Lookup};
 use super::error::DiscoveryError;

@@ -14,7 +14,7 @@ use trust_dns_resolver::lookup::Lookup as DnsAnswer;
 use trust_dns_resolver::net::NetError;
 use trust_dns_resolver::proto::rr::{Name, RData, RecordType};
 
-use crate::config::HostPort;
+use crate::id::HostPort;
 
 use super::super::cache::{CONTACTS_MAX, REFRESH_MAX};
 use super::{Found, seconds};

@@ -5,8 +5,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::durable::{Lease, SaveError};
 use quorate::host::MovingEffects;
-use quorate::{Lease, SaveError};
 use tokio::time::timeout;
 
 use super::{HostedSingleton, Obstacle};

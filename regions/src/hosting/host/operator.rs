@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::durable::{Lease, SaveError, StateStore as _};
 use quorate::host::reset_streaming_effects;
-use quorate::{ExitReason, Lease, SaveError, StartError, StateStore as _};
+use quorate::{ExitReason, StartError};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{HostedSingleton, KILL_AFTER, KILL_WAIT, SingletonHost as _};

@@ -20,9 +20,10 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use quorate::host::Addressable;
 use quorate::message::Storable;
 use quorate::remote::LookupError;
-use quorate::{Actor, ActorRef, Addressable, Name, NodeId, System};
+use quorate::{Actor, ActorRef, Name, NodeId, System};
 
 use crate::config::Config;
 use crate::groups::{Group, GroupExchange, GroupName};
@@ -193,7 +194,7 @@ impl Cluster {
     ///
     /// ```no_run
     /// use quorate::prelude::*;
-    /// use quorate_regions::{ClusterEvent, ClusterEvents};
+    /// use quorate_regions::operating::{ClusterEvent, ClusterEvents};
     ///
     /// /// Gets the events as messages.
     /// #[actor]
@@ -340,7 +341,7 @@ impl Cluster {
         stopped
     }
 
-    /// Marks the node as not ready, and then completes each [`Stopping`](crate::Stopping).
+    /// Marks the node as not ready, and then completes each [`Stopping`](crate::serving::Stopping).
     pub(super) fn begin_to_stop(&self) {
         self.joined.readiness.stop();
         self.stop_notice.send();

@@ -4,8 +4,8 @@
 //! the key `places`, it means the place of that name, which has different shards. The check
 //! compares the configuration with the scopes that the regions have recorded.
 
-use crate::config::{Config, SingletonScope};
-use crate::id::{PlaceName, ResourceName, ShardName};
+use crate::config::Config;
+use crate::id::{PlaceName, ResourceName, ShardName, SingletonScope};
 use crate::lease::Acceptor;
 use crate::node::error::JoinError;
 

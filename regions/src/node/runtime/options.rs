@@ -41,7 +41,9 @@ impl Default for JoinOptions {
 /// In a simulation, refuses a configuration that would use real resources, such as disks, DNS or a
 /// database.
 #[cfg(feature = "test-util")]
-pub(in crate::node) fn check_simulated(config: &crate::Config) -> Result<(), crate::JoinError> {
+pub(in crate::node) fn check_simulated(
+    config: &crate::Config,
+) -> Result<(), crate::node::JoinError> {
     use crate::config::DiscoveryConfig;
 
     let mut discoveries = config.regions.values().flat_map(|it| &it.discovery);
@@ -56,5 +58,5 @@ pub(in crate::node) fn check_simulated(config: &crate::Config) -> Result<(), cra
     } else {
         return Ok(());
     };
-    Err(crate::JoinError::Config(reason))
+    Err(crate::node::JoinError::Config(reason))
 }

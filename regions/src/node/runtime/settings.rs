@@ -1,12 +1,12 @@
 //! The settings of a node's parts, as they follow from its configuration.
 
 use crate::config::{Config, DiscoveryConfig, RegionConfig};
-use crate::controller::ControllerSettings;
 use crate::formation::{ClusterSettings, FormationSettings};
 use crate::id::{ProcessId, RaftNode};
 use crate::lease::{Drift, Timing};
 use crate::replica::RaftTiming;
 use crate::rpc::OwnNode;
+use quorate_protocol::controller::ControllerSettings;
 
 use super::options::JoinOptions;
 

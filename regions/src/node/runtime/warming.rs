@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
 use crate::cluster_time::ClusterTime;
-use crate::config::HostPort;
+use crate::id::HostPort;
 use crate::report::{ClusterView, MemberStatus};
 use crate::rpc::{RemoteActors, RemoteRegions, Sessions, find_leaders};
 use crate::singleton::{Event, ManagerEndpoint};

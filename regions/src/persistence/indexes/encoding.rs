@@ -16,7 +16,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use tokio::time::{sleep, timeout};
 
 use super::encoding::{FILL_KEY, FillRecord, IndexId, LISTS, LISTS_END, decode, encode};

@@ -25,8 +25,8 @@ mod update;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::Mutex;
-use quorate::{SaveError, StoredState};
 use tokio::sync::{Notify, Semaphore, watch};
 
 pub(crate) use self::encoding::{IndexId, key_start, push_value, split_position, split_values};

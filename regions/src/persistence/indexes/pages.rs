@@ -3,7 +3,8 @@
 
 use std::time::Duration;
 
-use quorate::{SaveError, message};
+use quorate::durable::SaveError;
+use quorate::message;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::StateIndexes;
-use quorate::{SaveError, StoredState};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 

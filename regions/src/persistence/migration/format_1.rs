@@ -7,8 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use quorate::durable::{MemoryStore, SaveError, StateStore, StoredState, Storing};
 use quorate::host::Mutex;
-use quorate::{Archive, MemoryStore, SaveError, StateStore, StoredState, Storing, message};
+use quorate::message;
+use quorate::message::Archive;
 use serde::{Deserialize, Serialize};
 
 use crate::lease::{STATE_BYTES_MAX, State};

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::try_join;
-use quorate::SaveError;
+use quorate::durable::SaveError;
 
 use crate::persistence::rows::RowLayout;
 use crate::persistence::{KeyPage, ShardStore};

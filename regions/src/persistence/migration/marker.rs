@@ -19,7 +19,7 @@
 //! named database, it gets version 6. Only that version stores the three fields that serde skips,
 //! just before the map (P2).
 
-use quorate::{SaveError, StoredState};
+use quorate::durable::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
 
 use crate::config::{Confinement, StoreName};

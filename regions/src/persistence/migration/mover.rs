@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::{SaveError, StateStore};
+use quorate::durable::{SaveError, StateStore};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::backoff::Backoff;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 

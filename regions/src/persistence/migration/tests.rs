@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::durable::{SaveError, StateStore, StoredState, Storing};
 use quorate::host::Mutex;
-use quorate::{SaveError, StateStore, StoredState, Storing};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 

@@ -3,7 +3,7 @@
 
 use std::error::Error as _;
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use tokio_postgres::error::Severity;
 
 use crate::config::StoreName;

@@ -1,4 +1,4 @@
-//! Records in PostgreSQL. The page [`postgres`](crate::docs::postgres) is the manual.
+//! Records in PostgreSQL. Their manual is `docs/operate/postgres.md`.
 //!
 //! Each shard has one row in `quorate_shards`. The row has an *owner* (a random number that the
 //! shard's marker also stores, P3), the epoch of the lease, and a *write counter* (the column

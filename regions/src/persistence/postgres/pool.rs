@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use quorate::host::{Mutex, erased};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;

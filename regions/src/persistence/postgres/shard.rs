@@ -4,8 +4,8 @@ use std::future::ready;
 use std::pin::pin;
 use std::sync::Arc;
 
+use quorate::durable::{SaveError, Storing};
 use quorate::host::erased;
-use quorate::{SaveError, Storing};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};

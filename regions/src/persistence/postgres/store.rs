@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use quorate::Storing;
+use quorate::durable::Storing;
 use tokio::runtime::Handle;
 
 use crate::config::{Config, StoreName};

@@ -8,8 +8,8 @@ use std::sync::{Arc, Weak};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{Map, try_join_all};
+use quorate::durable::{SaveError, Storing};
 use quorate::host::{Mutex, erased};
-use quorate::{SaveError, Storing};
 use smallvec::SmallVec;
 use tokio::sync::Notify;
 use tokio::sync::oneshot::{self, error::RecvError};

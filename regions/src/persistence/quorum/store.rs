@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
+use quorate::durable::{SaveError, Storing};
 use quorate::host::{Mutex, erased};
-use quorate::{SaveError, Storing};
 use tokio::runtime::Handle;
 use tokio::sync::{OnceCell, oneshot, watch};
 
@@ -16,7 +16,7 @@ use crate::format::FormatVersion;
 use crate::id::{Epoch, RegionName, ResourceId, Scope};
 use crate::lease::{Binding, RegionSet, Time, Timing};
 use crate::os::clock::HostClock;
-use crate::persistence::{RecordStore, ShardStore};
+use crate::persistence::{RecordStore, ShardStore, stored};
 use crate::records::{
     OpAnswer, Record, RecordOp, RecordReply, RepairBudget, ShardHolder, ShardRead, ShardUsage,
     WallTime,
@@ -264,7 +264,7 @@ impl QuorumStore {
 impl RecordStore for QuorumStore {
     fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
         let (near, timing) = (self.0.own.clone(), self.0.timing);
-        let holder = ShardHolder::new(shard.clone(), epoch, near, timing);
+        let holder = ShardHolder::new(shard.clone(), epoch, near, timing, has_open_effect);
         let holder = holder.with_budget(self.0.budget.clone());
         // Start the check for format 4 now, before rows need that format. The check first succeeds
         // only when all regions answer, and one of them may be down later.
@@ -281,4 +281,11 @@ impl RecordStore for QuorumStore {
             }
         })
     }
+}
+
+fn has_open_effect(record: &Record) -> bool {
+    // A record with unfinished effects always has a `remind_at` (D2), so a record without one need
+    // not be decoded.
+    let listed = record.remind_at.and(record.state.clone());
+    listed.is_some_and(|it| stored(it).has_open_effect())
 }

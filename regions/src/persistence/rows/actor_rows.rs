@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use quorate::durable::{SaveError, Storing};
 use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
-use quorate::{SaveError, Storing};
 
 use crate::mutations::Mutation;
 use crate::records::{KeyRange, RecordPage, WallTime};

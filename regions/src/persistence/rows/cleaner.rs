@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use quorate::host::SpaceId;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::{SaveError, StoredState};
+use quorate::durable::{SaveError, StoredState};
 use tokio::sync::RwLockReadGuard;
 
 use crate::records::{KeyRange, Record, RecordPage};

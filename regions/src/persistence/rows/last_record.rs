@@ -1,7 +1,7 @@
 //! Compares each save of an actor with its previous record, to tell whether the save drops a space
 //! (a group of rows) or needs more room. Pure code.
 
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use quorate::host::RowSpace;
 
 /// The facts about the entries in the record that an actor has loaded or saved last.

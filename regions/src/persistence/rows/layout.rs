@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join;
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use tokio::sync::RwLock;
 
 use crate::persistence::ShardStore;

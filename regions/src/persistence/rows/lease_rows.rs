@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, MutexGuard, Weak};
 use std::time::Duration;
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use quorate::host::{Mutex, SpaceId};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::Instant;

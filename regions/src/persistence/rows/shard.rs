@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use quorate::durable::{SaveError, StoredState, Storing};
 use quorate::host::{RowStore, SpaceId};
-use quorate::{SaveError, StoredState, Storing};
 use tokio::sync::Semaphore;
 
 use crate::hosting::{BackupSnapshot, BackupSource};

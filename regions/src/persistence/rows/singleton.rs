@@ -12,8 +12,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use quorate::durable::{SaveError, StoredState, Storing};
 use quorate::host::{RowSpace, RowStore, SpaceId};
-use quorate::{SaveError, StoredState, Storing};
 use tokio::sync::{Semaphore, watch};
 
 use crate::config::StoreName;

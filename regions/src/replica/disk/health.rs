@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use quorate::host::{DamagedPage, Mutex};
 use tokio::sync::watch;
 
-use super::super::error::StopCause;
+use quorate_protocol::controller::StopCause;
 
 const EXPOSED: &str =
     "all users of its machine can read its data; run `chmod -R o=` on its data directory";

@@ -4,7 +4,7 @@
 //!
 //! One process at a time can open the directory. All writes to `quorate.redb` go through one
 //! thread (`writer`), in order, and a write is on disk before it is confirmed
-//! ([L25](crate::docs::lease_protocol)). `deletions` notes that the files have the bytes of deleted
+//! (L25). `deletions` notes that the files have the bytes of deleted
 //! keys, and `rewrite` replaces `quorate.redb` by a copy without them.
 //!
 //! Each page is checked when it is read. `health` collects the problems found, `damaged` handles a

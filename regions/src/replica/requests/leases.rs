@@ -12,7 +12,7 @@ use crate::replica::error::ProposeError;
 use crate::replica::handle::Replica;
 use crate::replica::raft::remote_replica::RemoteReplica;
 use crate::replica::raft::rpc_server::Relayed;
-use crate::replica::status::Role;
+use quorate_protocol::controller::Role;
 
 /// Time limit for a lease request that another replica has passed on.
 const RELAY_TIMEOUT: Duration = Duration::from_secs(1);

@@ -28,11 +28,12 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::format::{self, FormatVersion};
 use crate::lease::{OPS_MAX, Op, OpKind, Outcome, STATE_BYTES_MAX};
-use crate::replica::error::{ProposeError, StopCause};
+use crate::replica::error::ProposeError;
 use crate::replica::formats::Formats;
 use crate::replica::handle::stop_cause;
 use crate::replica::raft::{Batch, Raft, Types, quietly};
 use crate::replica::settings::RaftTiming;
+use quorate_protocol::controller::StopCause;
 
 /// The most proposals that wait for the log.
 pub const PROPOSALS_MAX: usize = 1_024;

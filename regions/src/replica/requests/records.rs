@@ -19,10 +19,11 @@ use crate::records::{
     Record, RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead, format_proof,
 };
 use crate::replica::disk::{DiskRoom, Fullness};
-use crate::replica::error::{ProposeError, StopCause};
+use crate::replica::error::ProposeError;
 use crate::replica::handle::Replica;
 use crate::replica::raft::rpc_server::RpcServer;
 use crate::replica::raft::{Batch, Raft, quietly};
+use quorate_protocol::controller::StopCause;
 
 use super::proposals::{ENTRY_BYTES_MAX, PROPOSALS_MAX, change_format, propose_error};
 

@@ -13,7 +13,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use quorate::host::{CourierActivity, deliver_unsent, pause_ended};
 use tokio::time::sleep;
 

@@ -2,8 +2,9 @@
 //! actors are stopped, and saves the results of these attempts (F10).
 
 use futures_util::{StreamExt as _, stream};
+use quorate::durable::SaveError;
 use quorate::host::{EffectResults, MovingEffects};
-use quorate::{SaveError, Shutdown};
+use quorate::lifecycle::Shutdown;
 
 use super::ShardActors;
 use crate::hosting::{Obstacle, save_results};

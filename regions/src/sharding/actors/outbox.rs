@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{RestoreHold, RowStore, StateIndexes, WaitingWork, drop_unsent};
-use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
+use quorate::durable::{SaveError, StateStore, StoredState, Storing};
+use quorate::host::{RestoreHold, RowStore, StateIndexes, WaitingWork, WallClock, drop_unsent};
 
 use crate::lease::{STATE_BYTES_MAX, State};
 use crate::mutations::Mutation;

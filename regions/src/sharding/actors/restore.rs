@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::SaveError;
+use quorate::durable::SaveError;
 use quorate::host::reset_streaming_effects;
 
 use crate::hosting::{is_vacant_for, stored};

@@ -20,7 +20,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate::host::erased;
-use quorate::{ActorId, Shutdown, StartError};
+use quorate::lifecycle::Shutdown;
+use quorate::{ActorId, StartError};
 use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::hosting::{KILL_AFTER, KILL_WAIT, Obstacle};

@@ -6,7 +6,8 @@
 use std::sync::Arc;
 
 use quorate::host::erased;
-use quorate::{ExitReason, StartError, Starting};
+use quorate::lifecycle::Starting;
+use quorate::{ExitReason, StartError};
 use tokio::time::timeout;
 
 use super::{Running, ShardActors};

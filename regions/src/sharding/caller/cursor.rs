@@ -16,8 +16,8 @@ const PAGE_KEYS_MIN: u16 = 16;
 const PAGE_KEYS_MAX: u16 = 256;
 
 /// The keys that have a saved state, a reminder or a recent idempotency key, in the order of their
-/// bytes. [`KeyedActors::keys_after`](crate::KeyedActors::keys_after) and
-/// [`keys_with_prefix`](crate::KeyedActors::keys_with_prefix) return it.
+/// bytes. [`KeyedActors::keys_after`](crate::keyed::KeyedActors::keys_after) and
+/// [`keys_with_prefix`](crate::keyed::KeyedActors::keys_with_prefix) return it.
 ///
 /// The cursor is not a snapshot. A key that exists throughout the listing is returned exactly once.
 /// A key that is first saved or deleted meanwhile may or may not be returned.

@@ -7,7 +7,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::{ActorRef, SaveError};
+use quorate::ActorRef;
+use quorate::durable::SaveError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 

@@ -43,7 +43,7 @@ impl fmt::Display for ReadError {
 
 impl std::error::Error for ReadError {}
 
-/// Reasons why [`KeyedActors::forget`](crate::KeyedActors::forget) failed.
+/// Reasons why [`KeyedActors::forget`](crate::keyed::KeyedActors::forget) failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ForgetError {

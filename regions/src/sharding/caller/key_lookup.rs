@@ -12,7 +12,8 @@ use std::time::Duration;
 use quorate::host::{
     EarlyCalls, EarlyRedirector, Mutex, erased, is_in_actor, is_in_stopping_actor,
 };
-use quorate::{Actor, ActorRef, CallError, ExitReason, NodeId, Redirector, System};
+use quorate::sending::Redirector;
+use quorate::{Actor, ActorRef, CallError, ExitReason, NodeId, System};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use quorate::host::EarlyRedirector;
-use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
+use quorate::sending::Redirector;
+use quorate::{Actor, ActorRef, ExitReason, System};
 use tokio::time::Instant;
 
 use crate::sharding::shard::KeyAddress;

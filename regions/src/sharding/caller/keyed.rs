@@ -8,7 +8,8 @@ use std::time::Instant;
 #[cfg(doc)]
 use quorate::CallError;
 use quorate::host::{CastLimits, Mutex, RetryBudget, Throttle};
-use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
+use quorate::sending::Redirector;
+use quorate::{Actor, ActorRef, ExitReason, System};
 use tokio::runtime::Handle;
 
 use crate::id::shard_of;

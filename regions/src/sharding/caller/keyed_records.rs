@@ -2,9 +2,9 @@
 
 use std::time::SystemTime;
 
-use quorate::host::read_state;
+use quorate::Actor;
+use quorate::host::{Stateful, read_state};
 use quorate::message::Storable;
-use quorate::{Actor, Stateful};
 
 use crate::persistence::stored;
 use crate::records::Record;
@@ -85,7 +85,7 @@ impl<A: Actor> KeyedActors<A> {
     /// While the key's shard moves, this tries again for up to 30 s. If the spec has its own
     /// [`store`](quorate::ChildSpec::store), the state in that store is not deleted.
     ///
-    /// The actor's tables are deleted too. Its [durable messages](quorate::Saving::send) are still
+    /// The actor's tables are deleted too. Its [durable messages](quorate::durable::Saving::send) are still
     /// delivered, and a [`KeyCursor`] lists the key until then.
     ///
     /// # Errors

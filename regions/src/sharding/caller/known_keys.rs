@@ -13,7 +13,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, MaybeDone, maybe_done};
-use quorate::{Actor, ExitReason, Redirector};
+use quorate::sending::Redirector;
+use quorate::{Actor, ExitReason};
 use tokio::task::coop::unconstrained;
 
 use super::key_redirector::KeyRedirector;
@@ -125,8 +126,9 @@ impl Sample {
 
 #[cfg(test)]
 mod tests {
+    use quorate::host::ActorAddress;
     use quorate::prelude::*;
-    use quorate::remote::{ActorAddress, ConnectOptions, ListenOptions, Listener};
+    use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 
     use super::*;
 

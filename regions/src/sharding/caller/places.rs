@@ -10,8 +10,10 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use quorate::host::{Mutex, RefName, hide_keys_of};
 
-use crate::config::{Config, SingletonScope};
-use crate::id::{NameError, PlaceName, RegionName, ResourceId, ResourceName, Scope, ShardName};
+use crate::config::Config;
+use crate::id::{
+    NameError, PlaceName, RegionName, ResourceId, ResourceName, Scope, ShardName, SingletonScope,
+};
 
 use super::ref_names::RefNames;
 

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
-use quorate::{ActorRef, CallError, SaveError};
+use quorate::durable::SaveError;
+use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 
 use crate::config::StoreName;

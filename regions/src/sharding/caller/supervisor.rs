@@ -4,9 +4,10 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use futures_util::future::join_all;
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::PrivateText;
 use quorate::message::Storable;
-use quorate::{Actor, ActorRef, CallError, ExitReason, SaveError, StoredState};
+use quorate::{Actor, ActorRef, CallError, ExitReason};
 
 use crate::persistence::ShapedBytes;
 use crate::sharding::caller::retry::ask;

@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use quorate::host::{Schema, StoredTypes};
 use quorate::message::Storable;
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use quorate::durable::{SaveError, StoredState};
 use quorate::host::{MarkQuery, read_mark, release_mark};
-use quorate::{SaveError, StoredState};
 use tokio::sync::watch;
 
 use crate::backoff::Backoff;

@@ -15,9 +15,12 @@ use std::marker::PhantomData;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use quorate::host::{StoredTypes, encode_key, encode_value, index_types, read_state, row_schema};
+use quorate::System;
+use quorate::durable::{StoredState, TableKey};
+use quorate::host::{
+    Stateful, StoredTypes, encode_key, encode_value, index_types, read_state, row_schema,
+};
 use quorate::message::Storable;
-use quorate::{Stateful, StoredState, System, TableKey};
 
 pub use self::query::{IndexError, IndexQuery, IndexRow};
 use crate::persistence::{IndexFunction, IndexId, push_value};
@@ -28,7 +31,7 @@ const NAME_BYTES_MAX: usize = 64;
 /// The name, the version and the types of an index, whose rows have a key `K` and a value `V`.
 ///
 /// [`ClusterBuilder::index`](crate::ClusterBuilder::index) gives it a function that returns the
-/// rows of one saved state, and [`KeyedActors::index`](crate::KeyedActors::index) reads it.
+/// rows of one saved state, and [`KeyedActors::index`](crate::keyed::KeyedActors::index) reads it.
 ///
 /// - It follows confirmed saves with a delay, and never shows a state that was lost. `forget`, the
 ///   end of a lifetime and a restore count as saves.
@@ -76,7 +79,7 @@ pub struct Index<K, V = ()> {
 
 impl<K: TableKey, V: Storable> Index<K, V> {
     /// Names an index, with the version 1. Its keys have the types that those of a
-    /// [`Table`](quorate::Table) may have.
+    /// [`Table`](quorate::durable::Table) may have.
     ///
     /// # Panics
     ///

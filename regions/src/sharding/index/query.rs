@@ -6,9 +6,10 @@ use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
 
 use futures_util::future::{BoxFuture, try_join_all};
+use quorate::durable::TableKey;
 use quorate::host::{BorrowedKey, decode_key, decode_value, encode_key};
 use quorate::message::Storable;
-use quorate::{Actor, System, TableKey};
+use quorate::{Actor, System};
 
 use super::Index;
 use super::merge::Merge;

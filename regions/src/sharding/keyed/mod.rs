@@ -14,10 +14,12 @@ use std::pin::pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use quorate::durable::StoredState;
 use quorate::host::{
     DurableAttempt, Mutex, Released, SharedLog, StoreSlot, StoredTypes, read_mark, release_mark,
 };
-use quorate::{ActorId, Restart, StartError, StoredState, System};
+use quorate::lifecycle::Restart;
+use quorate::{ActorId, StartError, System};
 
 use self::agenda::ActForKey;
 pub(super) use self::agenda::{AgendaDriver, expire_keys};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use quorate::SaveError;
+use quorate::durable::SaveError;
 
 use crate::hosting::{KeyResult, RestoreTarget, Task};
 use crate::mutations::Mutation;

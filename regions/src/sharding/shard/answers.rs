@@ -1,9 +1,9 @@
 //! The answers of a shard. Nodes of all releases exchange them, so their fields and variants must
 //! stay as they are.
 
-use quorate::host::KeyAnswer;
-use quorate::remote::ActorAddress;
-use quorate::{CallError, ExitReason, SaveError, message};
+use quorate::durable::SaveError;
+use quorate::host::{ActorAddress, KeyAnswer};
+use quorate::{CallError, ExitReason, message};
 
 /// The form in which all releases send [`Refused::NotFound`] as an [`Opened`].
 const NOT_FOUND: &str = "there is no child with this id";

@@ -5,20 +5,19 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::Lease;
-use quorate::host::erased;
-use quorate::remote::ActorAddress;
+use quorate::durable::Lease;
+use quorate::host::{ActorAddress, erased};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
 use crate::cluster_time::ClusterTime;
-use crate::config::{Config, HostPort, Overrun, SingletonConfig};
+use crate::config::{Config, Overrun, SingletonConfig};
 use crate::hosting::{
     HoldForm, LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes,
     StoreRequest, Task,
 };
-use crate::id::{Epoch, Part, ResourceId};
+use crate::id::{Epoch, HostPort, Part, ResourceId};
 use crate::journal::{LeaseJournal, NodeJournal};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;

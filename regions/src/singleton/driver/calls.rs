@@ -6,13 +6,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::{OptionFuture, join};
 use quorate::CallError;
-use quorate::host::erased;
-use quorate::remote::ActorAddress;
+use quorate::host::{ActorAddress, erased};
 use tokio::sync::mpsc;
 
-use crate::config::HostPort;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, RegionName, ResourceId};
+use crate::id::{Epoch, HostPort, RegionName, ResourceId};
 use crate::report::{HandOffError, HandOffTarget, MoveCause, metrics};
 use crate::rpc::{RemoteActors, RemoteRegions};
 use crate::singleton::message::{

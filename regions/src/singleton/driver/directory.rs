@@ -3,8 +3,7 @@
 use quorate::prelude::*;
 use tokio::sync::mpsc;
 
-use crate::config::HostPort;
-use crate::id::{ConfigVersion, NodeName, RegionName};
+use crate::id::{ConfigVersion, HostPort, NodeName, RegionName};
 use crate::report::{MemberNote, MemberStatus};
 
 use super::event::Event;

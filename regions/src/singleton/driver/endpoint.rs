@@ -4,14 +4,12 @@
 //! Requests contain a singleton's full name with its scope, because each region may have a
 //! singleton of the same short name.
 
-use quorate::host::erased;
+use quorate::host::{ActorAddress, erased};
 use quorate::prelude::*;
-use quorate::remote::ActorAddress;
 use tokio::sync::mpsc;
 
-use crate::config::HostPort;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, NodeName, RegionName, ResourceId};
+use crate::id::{Epoch, HostPort, NodeName, RegionName, ResourceId};
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
 use crate::singleton::message::{HandOffResult, LeaseEvent, ManagerInput, Notice, Responder};
 

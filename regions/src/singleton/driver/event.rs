@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate::remote::ActorAddress;
+use quorate::host::ActorAddress;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::config::HostPort;
 use crate::hosting::{Shapes, SingletonHost};
-use crate::id::{Epoch, ResourceId};
+use crate::id::{Epoch, HostPort, ResourceId};
 use crate::report::{HandOffTarget, Loss, Move, PlannedMove, Status};
 use crate::singleton::message::{HandOffResult, LeaseEvent, ManagerInput, Responder};
 

@@ -2,7 +2,7 @@
 //! manager's commands.
 //!
 //! The driver has a thread of its own. So even if the user's runtime is starved, leases are still
-//! renewed, and an expired lease is still noticed ([L14](crate::docs::lease_protocol)).
+//! renewed, and an expired lease is still noticed (L14).
 //!
 //! - `run`: the loop; `event` lists its inputs.
 //! - `actors`: commands about actors and refs; `calls`: commands that reach regions and nodes.

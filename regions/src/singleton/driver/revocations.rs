@@ -9,7 +9,7 @@ use quorate::host::erased;
 use tokio::task::JoinHandle;
 
 use crate::access::WatchedAccess;
-use crate::config::HostPort;
+use crate::id::HostPort;
 
 use super::calls::NodeCalls;
 

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::durable::{SaveError, Storing};
 use quorate::host::world::{random_below, random_time};
-use quorate::{SaveError, Storing};
 use tokio::time::{Instant, sleep};
 
 use super::shard::SimulatedShard;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use quorate::durable::{SaveError, Storing};
 use quorate::host::{Mutex, erased};
-use quorate::{SaveError, Storing};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::Mutex;
+use quorate::host::{Addressable, Mutex};
 use quorate::message::Storable;
-use quorate::{Actor, ActorRef, Addressable, Name};
+use quorate::{Actor, ActorRef, Name};
 use tokio::sync::watch;
 
 pub use self::machine::DiskCopy;
@@ -220,7 +220,7 @@ impl TestNode {
                 return Ok(());
             }
             Some(Ok(Err(error))) => TestClusterError::Join(error),
-            None => TestClusterError::Join(crate::JoinError::Stopped),
+            None => TestClusterError::Join(crate::node::JoinError::Stopped),
             Some(Err(_)) => TestClusterError::TimedOut(format!(
                 "the node {} has not joined; the log says what it waits for",
                 self.name

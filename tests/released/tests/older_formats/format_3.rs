@@ -3,11 +3,11 @@
 use std::fs::File;
 use std::path::Path;
 
-use quorate::FileStore;
+use quorate::durable::FileStore;
 use quorate_regions::cli::Exit;
 use quorate_regions::config::ConfigBuilder;
+use quorate_regions::joining::JoinError;
 use quorate_regions::prelude::*;
-use quorate_regions::{ConfigVersion, JoinError};
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -25,7 +25,7 @@ async fn data_that_have_changed_their_region_and_their_scope_open() {
     let removed = timeout(PATIENCE, start(folder.config(0, 0..2))).await;
     let removed = removed.expect("it ends in time").expect("no panic");
     assert!(
-        matches!(removed, Err(JoinError::Removed(_, ConfigVersion(3)))),
+        matches!(&removed, Err(JoinError::Removed(_, version)) if version.0 == 3),
         "{removed:?}"
     );
 

@@ -5,8 +5,8 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
 
-use quorate_regions::IndexQuery;
 use quorate_regions::cli::{self, Exit};
+use quorate_regions::keyed::IndexQuery;
 use quorate_regions::prelude::*;
 use tempfile::TempDir;
 use tokio::time::timeout;

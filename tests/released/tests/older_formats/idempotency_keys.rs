@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate::host::RowStore;
-use quorate::{FileStore, StateStore, StoredState, Storing, WallClock};
+use quorate::durable::{FileStore, StateStore, StoredState, Storing};
+use quorate::host::{RowStore, WallClock};
 use quorate_regions::prelude::*;
 use tokio::time::timeout;
 

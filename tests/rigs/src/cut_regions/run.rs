@@ -106,7 +106,8 @@ fn foreign_till_answers(testbed: &Testbed) -> Vec<BrokenPromise> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_regions::config::{Config, SingletonScope};
+    use quorate_protocol::id::SingletonScope;
+    use quorate_regions::Config;
 
     use super::*;
 

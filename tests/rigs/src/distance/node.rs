@@ -3,8 +3,9 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use quorate::{Events, Position, ReplyStream, Table};
-use quorate_regions::HandOffTarget;
+use quorate::durable::Table;
+use quorate::streams::{Events, Position, ReplyStream};
+use quorate_regions::operating::HandOffTarget;
 use quorate_regions::prelude::*;
 use tokio::task::JoinSet;
 

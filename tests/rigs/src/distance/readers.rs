@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use quorate::prelude::*;
-use quorate::{ReplyStream, StreamSender, Subscription};
+use quorate::streams::{ReplyStream, StreamSender, Subscription};
 use serde::{Deserialize, Serialize};
 
 use super::Outcome;

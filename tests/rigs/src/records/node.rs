@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Instant, SystemTime};
 
-use quorate::{ReadError, Table};
+use quorate::durable::{ReadError, Table};
+use quorate_regions::ClusterSupervisor;
+use quorate_regions::operating::Role;
 use quorate_regions::prelude::*;
-use quorate_regions::{ClusterSupervisor, Role};
 use tokio::task::JoinSet;
 
 use super::protocol::{Calls, Contents, Order, Report};
@@ -338,7 +339,7 @@ async fn read(carts: &KeyedActors<Cart>, keys: u64) -> Outcome {
                 let items = carts.saved::<Items>(&name(key)).await?;
                 report(&Report::Read(key, items.map_or(0, |it| it.count.into())));
             }
-            Ok::<_, quorate_regions::ReadError>(())
+            Ok::<_, quorate_regions::keyed::ReadError>(())
         });
     }
     Ok(readers

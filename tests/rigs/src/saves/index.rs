@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_regions::IndexError;
+use quorate_regions::keyed::IndexError;
 
 use super::cluster::{Layout, RunningCluster};
 use super::cost::call_all;

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Instant;
 
-use quorate_regions::Index;
+use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 
 use super::{archive, flood, forms, workflows};

@@ -3,7 +3,8 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use quorate_regions::config::{Config, ConfigBuilder};
+use quorate_regions::Config;
+use quorate_regions::config::ConfigBuilder;
 
 /// Begins the file of the node `name`, which keeps its data in the folder of that name in `dir`.
 pub fn node(

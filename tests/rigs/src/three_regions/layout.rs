@@ -272,7 +272,8 @@ pub fn srv_name(region: &str) -> String {
 mod tests {
     use std::collections::BTreeSet;
 
-    use quorate_regions::config::{Config, RegionName};
+    use quorate_regions::Config;
+    use quorate_regions::config::RegionName;
 
     use super::*;
 

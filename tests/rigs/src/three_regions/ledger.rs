@@ -8,8 +8,7 @@ use std::net::SocketAddr;
 
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener, Pem, Tls, TlsError};
-use quorate_regions::id::Epoch;
-use quorate_regions::lease::Fence;
+use quorate_regions::fencing::{Epoch, Fence};
 
 use super::layout::CLUSTER;
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use quorate_regions::{Cluster, HandOffTarget, Status};
+use quorate_regions::Cluster;
+use quorate_regions::operating::{HandOffTarget, Status};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 

@@ -7,8 +7,8 @@ use std::error::Error;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use quorate::durable::{Lease, Validity};
 use quorate::prelude::*;
-use quorate::{Lease, Validity};
 
 use super::ledger::{self, Ledger, Refusal};
 

@@ -1,8 +1,9 @@
 //! `stop_after_idle`: an actor lives while it is used, and its idle end is no failure.
 
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
+use quorate::sending::InlinePolicy;
 use quorate::testing::{self, Log, advance, settle};
-use quorate::{InlinePolicy, MemoryStore};
 
 const IDLE: Duration = Duration::from_millis(100);
 /// The time that `#[stopped]` takes.

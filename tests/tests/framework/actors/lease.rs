@@ -4,9 +4,10 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use quorate::StartError;
+use quorate::lifecycle::Backoff;
 use quorate::prelude::*;
 use quorate::testing::{self, Log, Probe, TestLease};
-use quorate::{Backoff, StartError};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 

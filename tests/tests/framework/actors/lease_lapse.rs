@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use quorate::durable::{Lease, Validity};
 use quorate::prelude::*;
 use quorate::testing::{self, Log, TestLease, advance};
-use quorate::{Lease, Validity};
 
 /// A lease that is never ended, and only runs out.
 struct Lapsing(TestLease);

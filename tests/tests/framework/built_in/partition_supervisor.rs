@@ -2,9 +2,10 @@
 //!
 //! The tests cover rule R29 and the cases of Elixir's `PartitionSupervisor` under their names.
 
+use quorate::__private::SpecProblem;
 use quorate::StartError;
 use quorate::prelude::*;
-use quorate::supervision::{ChildStatus, SpecProblem};
+use quorate::supervision::ChildStatus;
 use quorate::testing;
 
 /// Counts its calls.

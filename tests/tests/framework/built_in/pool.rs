@@ -2,10 +2,11 @@
 
 use std::sync::{Arc, Mutex};
 
+use quorate::__private::SpecProblem;
+use quorate::StartError;
+use quorate::pools::{PoolError, PoolStatus};
 use quorate::prelude::*;
-use quorate::supervision::SpecProblem;
 use quorate::testing::{self, Log, settle};
-use quorate::{PoolError, PoolStatus, StartError};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 

@@ -1,6 +1,6 @@
 //! A pool lends no worker that has ended for good, or is about to.
 
-use quorate::PoolError;
+use quorate::pools::PoolError;
 use quorate::prelude::*;
 use quorate::testing;
 

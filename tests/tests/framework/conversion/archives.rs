@@ -5,8 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use quorate::__private::{Archive, Archived, Arguments, Conversion, FrameBuf, Layout, Schema};
+use quorate::host::ActorAddress;
+use quorate::message::Message;
 use quorate::prelude::*;
-use quorate::{Message, remote::ActorAddress};
 
 use super::{Dice, apply, archive, layout};
 

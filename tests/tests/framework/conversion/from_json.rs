@@ -6,7 +6,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
 use quorate::__private::{Archive, Body, JsonError, JsonStyle, Layout};
-use quorate::{Message, message};
+use quorate::message;
+use quorate::message::Message;
 
 use super::archives::old::{Cart, cart};
 use super::random_types::versions;

@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use quorate::__private::Layout;
-use quorate::{Message, message};
+use quorate::message;
+use quorate::message::Message;
 
 use super::{archive, layout};
 

@@ -1,7 +1,8 @@
 //! The limits of schemas and of conversions, and the types that are opaque.
 
 use quorate::__private::{Conversion, Layout, Schema, shape};
-use quorate::{Message, StoredState};
+use quorate::durable::StoredState;
+use quorate::message::Message;
 
 use super::{apply, archive, layout};
 

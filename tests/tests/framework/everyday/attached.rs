@@ -5,8 +5,8 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
 
 use futures_util::stream::{self, StreamExt as _};
+use quorate::background::{TASKS_MAX, TooManyTasks};
 use quorate::prelude::*;
-use quorate::{TASKS_MAX, TooManyTasks};
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tokio::time::{Instant, sleep};

@@ -1,7 +1,7 @@
 //! A failed save ends the attachments, children and threads of the state that is given up.
 
 use futures_util::stream;
-use quorate::OnThread;
+use quorate::background::OnThread;
 use quorate::prelude::*;
 use quorate::testing::Log;
 use tests::scripted_store::ScriptedStore;

@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use std::thread::{self, ThreadId};
 
 use futures_util::future::join_all;
-use quorate::OnThread;
+use quorate::background::OnThread;
 use quorate::prelude::*;
 use quorate::testing::{Log, TestLease};
 use tests::log_capture::LogCapture;

@@ -2,8 +2,8 @@
 
 use std::sync::mpsc;
 
-use quorate::InlineCalls;
 use quorate::prelude::*;
+use quorate::sending::InlineCalls;
 use tests::PATIENCE;
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use quorate::ExitError;
+use quorate::lifecycle::ExitError;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener, LookupError, Peer};
 use quorate::testing::wait_for;

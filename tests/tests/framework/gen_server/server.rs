@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use quorate::StartError;
 use quorate::prelude::*;
+use quorate::sending::Delayed;
 use quorate::testing::{ActorWatch, Log};
-use quorate::{Delayed, StartError};
 
 /// Behaviour of a server's start.
 #[derive(Clone, Copy, Debug)]

@@ -1,6 +1,6 @@
 //! Generic actors with hooks, saved states, reminders, idempotency keys and probes.
 
-use quorate::MemoryStore;
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
 use quorate::testing::{self, Probe, SchemaCheck};
 

@@ -2,8 +2,9 @@
 
 use std::hash::{BuildHasher, RandomState};
 
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
-use quorate::{MemoryStore, Recipient, testing};
+use quorate::{Recipient, testing};
 use tokio::time::{Instant, sleep};
 
 use super::{Cache, connect};
@@ -207,7 +208,8 @@ struct Counters {
 fn a_recipient_stays_open_while_the_supervisor_of_its_actor_restarts() {
     testing::run(async {
         let system = System::new("test");
-        let spec = Counters::spec().backoff(quorate::Backoff::new(2 * SECOND, 2 * SECOND));
+        let spec =
+            Counters::spec().backoff(quorate::lifecycle::Backoff::new(2 * SECOND, 2 * SECOND));
         let counters = system.spawn(spec).await.unwrap();
         let recipient = adder(&counters.counter);
         assert_eq!(recipient.call(5).await, Ok(5));

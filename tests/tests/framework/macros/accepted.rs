@@ -1,7 +1,8 @@
 //! Unusual declarations that compile and work, beside the checks for wrong ones.
 
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
-use quorate::{MemoryStore, testing};
+use quorate::testing;
 
 macro_rules! keeper {
     ($name:ident, $state:ty $(, $old:ty)*) => {

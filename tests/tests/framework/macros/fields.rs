@@ -5,8 +5,9 @@ use std::hash::Hash;
 use std::marker::PhantomData;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use quorate::durable::StoredState;
+use quorate::message::Encodable;
 use quorate::prelude::*;
-use quorate::{Encodable, StoredState};
 use uuid::Uuid;
 
 use super::stored_forms::{One, round_trip};
@@ -184,7 +185,7 @@ async fn arguments_and_replies_of_all_kinds_travel_between_nodes() {
     const CACHE: Name<Cache<Uuid, u8>> = Name::new("cache");
 
     let (client, server) = (System::new("client"), System::new("server"));
-    let spec = Visits::spec().store(quorate::MemoryStore::default());
+    let spec = Visits::spec().store(quorate::durable::MemoryStore::default());
     server.spawn(spec.name(VISITS)).await.unwrap();
     server.spawn(Cache::spec().name(CACHE)).await.unwrap();
     let (_listener, peer) = connect(&client, &server).await;

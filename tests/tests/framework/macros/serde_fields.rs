@@ -1,6 +1,6 @@
 //! Fields with `#[message(serde)]` come back unchanged, or are refused.
 
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use quorate::prelude::*;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,7 @@
 //! Correct programs compile, although their types are spelled like those that cannot travel.
 
-use quorate::{Archive, actor, message};
+use quorate::message::Archive;
+use quorate::{actor, message};
 
 mod stock {
     #[quorate::message]

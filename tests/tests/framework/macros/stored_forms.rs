@@ -6,9 +6,10 @@ use std::num::NonZero;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use quorate::message::Body;
+use quorate::durable::StoredState;
+use quorate::host::Body;
+use quorate::message::Encodable;
 use quorate::prelude::*;
-use quorate::{Encodable, StoredState};
 use rust_decimal::Decimal;
 
 /// A message whose archive is that of its only field.

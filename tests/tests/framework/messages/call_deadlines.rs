@@ -189,7 +189,7 @@ fn a_reply_that_is_there_is_given_after_the_deadline_to_a_task_without_budget() 
             assert!(polled.is_pending());
         }
         assert_eq!(replier.answer_all().await, Ok(300));
-        testing::advance(quorate::DEFAULT_CALL_TIMEOUT * 2).await;
+        testing::advance(quorate::sending::DEFAULT_CALL_TIMEOUT * 2).await;
         for call in calls {
             assert_eq!(call.await, Ok(7));
         }

@@ -153,7 +153,7 @@ async fn callers() -> [ActorRef<Caller>; 3] {
 fn chain<T: std::fmt::Debug>(result: Result<T, CallError>) -> Vec<String> {
     match result {
         Err(CallError::Deadlock { chain }) => {
-            let step = |step: &quorate::WaitStep| format!("{}.{}", step.name, step.method);
+            let step = |step: &quorate::sending::WaitStep| format!("{}.{}", step.name, step.method);
             chain.iter().map(step).collect()
         }
         other => panic!("expected a deadlock, not {other:?}"),

@@ -2,8 +2,8 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use quorate::MAILBOX_MAX;
 use quorate::prelude::*;
+use quorate::sending::MAILBOX_MAX;
 use quorate::testing::{self, advance, settle};
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use quorate::host::CastLimits;
 use quorate::prelude::*;
-use quorate::{CastError, ExitReason, Redirector};
+use quorate::sending::Redirector;
+use quorate::{CastError, ExitReason};
 use tokio::time::sleep;
 
 const CASTS_MAX: u32 = 16_384;

@@ -225,7 +225,8 @@ fn messages_sent_between_an_end_and_the_restart_wait_for_the_restart() {
     testing::run(async {
         let recorded = Log::default();
         let system = System::new("test");
-        let backoff = quorate::Backoff::new(Duration::from_secs(2), Duration::from_secs(2));
+        let backoff =
+            quorate::lifecycle::Backoff::new(Duration::from_secs(2), Duration::from_secs(2));
         let recorder = system
             .spawn(Recorder::spec(recorded.clone()).backoff(backoff))
             .await
@@ -252,7 +253,8 @@ fn a_call_that_waits_for_a_restart_fails_when_the_actor_is_terminated() {
     testing::run(async {
         let recorded = Log::default();
         let system = System::new("test");
-        let backoff = quorate::Backoff::new(Duration::from_secs(2), Duration::from_secs(2));
+        let backoff =
+            quorate::lifecycle::Backoff::new(Duration::from_secs(2), Duration::from_secs(2));
         let recorder = system
             .spawn(Recorder::spec(recorded.clone()).backoff(backoff))
             .await

@@ -4,8 +4,9 @@ use std::error::Error;
 use std::{fmt, io};
 
 use anyhow::Context as _;
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
-use quorate::{MemoryStore, StartError, testing};
+use quorate::{StartError, testing};
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tokio::time::sleep;

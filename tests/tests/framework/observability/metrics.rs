@@ -233,7 +233,11 @@ pub struct Feed;
 #[actor(name = "metrics::Feed")]
 impl Feed {
     /// Returns the numbers below `count`.
-    pub fn numbers(&mut self, count: u64, cx: &mut Context<Self>) -> quorate::ReplyStream<u64> {
+    pub fn numbers(
+        &mut self,
+        count: u64,
+        cx: &mut Context<Self>,
+    ) -> quorate::streams::ReplyStream<u64> {
         cx.stream(futures_util::stream::iter(0..count))
     }
 }

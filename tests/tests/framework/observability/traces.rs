@@ -4,9 +4,10 @@ use opentelemetry::trace::{
     SpanContext, SpanId, TraceContextExt as _, TraceFlags, TracerProvider as _,
 };
 use opentelemetry_sdk::trace::{InMemorySpanExporter, SdkTracerProvider, SpanData};
-use quorate::MemoryStore;
+use quorate::durable::MemoryStore;
+use quorate::host::RefName;
 use quorate::prelude::*;
-use quorate::remote::{ConnectOptions, ListenOptions, Listener, RefName};
+use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use tests::test_process::run_alone;
 use tracing::Instrument as _;
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;

@@ -1,11 +1,12 @@
 //! Refs with a name in messages: what their receiver can do, and what an older node gets.
 
-use quorate::Redirector;
-use quorate::message::{Body, decode};
+use quorate::__private::decode;
+use quorate::host::{ActorAddress, Body, NodeFinder, RefName};
 use quorate::prelude::*;
 use quorate::remote::frame::{Frame, Kind};
 use quorate::remote::handshake::Hello;
-use quorate::remote::{ActorAddress, ConnectOptions, Listener, NodeFinder, RefName};
+use quorate::remote::{ConnectOptions, Listener};
+use quorate::sending::Redirector;
 use tokio::net::TcpListener;
 
 use crate::wire::hostile::raw_peer::RawPeer;

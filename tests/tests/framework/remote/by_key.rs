@@ -3,12 +3,12 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::future::join_all;
-use quorate::Redirector;
-use quorate::host::KeyAnswer;
+use quorate::__private::shape;
+use quorate::host::{ActorAddress, KeyAnswer};
 use quorate::prelude::*;
 use quorate::remote::frame::RequestHead;
-use quorate::remote::shape;
-use quorate::remote::{ActorAddress, ConnectOptions, ListenOptions, Listener, code};
+use quorate::remote::{ConnectOptions, ListenOptions, Listener, code};
+use quorate::sending::Redirector;
 use tests::PATIENCE;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};

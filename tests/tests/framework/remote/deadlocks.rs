@@ -1,9 +1,10 @@
 //! A circle of calls over several nodes is reported as on one node.
 
+use quorate::__private::shape;
 use quorate::prelude::*;
 use quorate::remote::code::refusal;
 use quorate::remote::frame::RequestHead;
-use quorate::remote::{ConnectOptions, ListenOptions, Listener, shape};
+use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use tests::PATIENCE;
 
 use crate::wire::hostile::raw_peer::RawPeer;

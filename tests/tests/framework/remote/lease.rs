@@ -6,10 +6,10 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
+use quorate::durable::{Lease, Validity};
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use quorate::testing;
-use quorate::{Lease, Validity};
 use tokio::sync::Semaphore;
 
 const LOOPBACK: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);

@@ -2,10 +2,9 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+use quorate::host::{ActorAddress, NodeFinder};
 use quorate::prelude::*;
-use quorate::remote::{
-    ActorAddress, ConnectOptions, ListenOptions, Listener, NodeFinder, Peer, SESSIONS_MAX,
-};
+use quorate::remote::{ConnectOptions, ListenOptions, Listener, Peer, SESSIONS_MAX};
 use quorate::testing::wait_for;
 
 const LOOPBACK: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);

@@ -2,7 +2,8 @@
 
 use quorate::prelude::*;
 use quorate::remote::frame::Frame;
-use quorate::remote::outgoing::{ANSWER_BYTES_MAX, OUTGOING_BYTES_MAX, Outgoing};
+use quorate::remote::outgoing::Outgoing;
+use quorate::remote::{ANSWER_BYTES_MAX, OUTGOING_BYTES_MAX};
 use tests::frames::cast_head;
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use quorate::durable::{Effect, EffectAttempt, EffectError, MemoryStore};
 use quorate::host::{ActorMutation, plant};
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{Effect, EffectAttempt, EffectError, MemoryStore};
 use tokio::time::sleep;
 
 const SECOND: Duration = Duration::from_secs(1);

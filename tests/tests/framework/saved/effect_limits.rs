@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use quorate::durable::{Effect, GaveUp, MemoryStore, Table};
+use quorate::message::Message;
 use quorate::prelude::*;
-use quorate::{Effect, GaveUp, MemoryStore, Message, Table};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::sleep;
 

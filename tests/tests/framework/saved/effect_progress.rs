@@ -5,11 +5,11 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::durable::{Effect, EffectError, StreamingEffect};
+use quorate::durable::{Effect, EffectError, Lease, StateStore as _, StreamingEffect, Validity};
 use quorate::host::{MovingEffects, reset_streaming_effects};
+use quorate::lifecycle::Shutdown;
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{Lease, Shutdown, StateStore as _, Validity};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::sleep;
 

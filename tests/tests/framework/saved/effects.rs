@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use quorate::durable::{
+    Effect, EffectAttempt, EffectError, FileStore, GaveUp, MemoryStore, StateStore,
+};
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{Effect, EffectAttempt, EffectError, FileStore, GaveUp, MemoryStore, StateStore};
 use tokio::time::{Instant, sleep};
 
 const SECOND: Duration = Duration::from_secs(1);

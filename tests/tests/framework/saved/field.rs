@@ -1,9 +1,12 @@
 //! A `#[saved]` field is loaded at each start, and reset by an `Err`. `tests/simulation/handlers`
 //! has it with all ways of delivery.
 
+use quorate::durable::{MemoryStore, StateStore as _, StoredState};
+use quorate::host::Stateful;
+use quorate::message::Message;
 use quorate::prelude::*;
+use quorate::sending::InlineCalls;
 use quorate::testing::run;
-use quorate::{InlineCalls, MemoryStore, Message, StateStore as _, Stateful, StoredState};
 
 type Refusal = Result<(), String>;
 

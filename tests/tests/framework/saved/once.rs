@@ -2,10 +2,10 @@
 
 use std::time::SystemTime;
 
+use quorate::durable::{MemoryStore, StateStore as _};
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use quorate::testing::Log;
-use quorate::{MemoryStore, StateStore as _};
 use tests::scripted_store::ScriptedStore;
 use tests::until;
 use tokio::time::{Instant, advance};

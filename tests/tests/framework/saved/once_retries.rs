@@ -1,8 +1,9 @@
 //! A call with a key does not keep "try again" as its reply, unless its method has had an effect.
 
+use quorate::HandlerError;
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
 use quorate::testing::{Log, run};
-use quorate::{HandlerError, MemoryStore};
 
 #[actor]
 #[derive(Default)]

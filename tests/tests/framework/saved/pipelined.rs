@@ -2,9 +2,10 @@
 
 mod ledger;
 
+use quorate::ExitReason;
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
-use quorate::{ExitReason, MemoryStore};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::sleep;
 
@@ -368,7 +369,7 @@ async fn a_caller_on_another_node_learns_why_a_write_has_failed() {
     }
 }
 
-static BLOBS: quorate::Table<u32, Vec<u8>> = quorate::Table::new("blobs");
+static BLOBS: quorate::durable::Table<u32, Vec<u8>> = quorate::durable::Table::new("blobs");
 
 #[actor]
 struct Archive(ActorRef<Audit>);

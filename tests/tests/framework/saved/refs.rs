@@ -1,7 +1,7 @@
 //! Refs without a name in a saved state: the actor starts, and they are gone.
 
+use quorate::durable::{MemoryStore, StateStore, StoredState};
 use quorate::prelude::*;
-use quorate::{MemoryStore, StateStore, StoredState};
 
 #[actor]
 #[derive(Default)]

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
 
+use quorate::durable::{StateStore as _, StoredState};
 use quorate::host::ReminderFacts;
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{StateStore as _, StoredState};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::{Instant, sleep};
 

@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use quorate::StateStore as _;
+use quorate::durable::StateStore as _;
 use quorate::prelude::*;
 use quorate::testing::Log;
 use tests::scripted_store::ScriptedStore;

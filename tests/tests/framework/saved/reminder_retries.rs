@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use quorate::HandlerError;
+use quorate::durable::{Lease, MemoryStore, Validity};
 use quorate::host::SharedLog;
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{HandlerError, Lease, MemoryStore, Validity};
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tokio::time::{Instant, sleep};

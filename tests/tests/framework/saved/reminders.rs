@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
 use proptest::prelude::{any, proptest};
+use quorate::durable::{REMINDERS_MAX, StateStore as _, StoredState};
 use quorate::prelude::*;
-use quorate::{REMINDERS_MAX, StateStore as _, StoredState};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::{Instant, sleep};
 

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use quorate::StartError;
+use quorate::durable::{FileStore, MemoryStore};
 use quorate::prelude::*;
 use quorate::testing::{self, ActorWatch};
-use quorate::{FileStore, MemoryStore, StartError};
 use tests::scripted_store::ScriptedStore;
 
 /// The saved part of [`Invoices`].

@@ -1,7 +1,7 @@
 //! The log names each method that may lose or double its work, and each pipe that is cut.
 
 use metrics_exporter_prometheus::PrometheusBuilder;
-use quorate::MemoryStore;
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;

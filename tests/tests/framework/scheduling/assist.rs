@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Poll;
 
 use quorate::prelude::*;
+use quorate::sending::{InlineCalls, InlinePolicy};
 use quorate::testing::{self, Log};
-use quorate::{InlineCalls, InlinePolicy};
 use tokio::sync::oneshot;
 use tokio::task;
 

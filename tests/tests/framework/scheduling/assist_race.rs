@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::Poll;
 
-use quorate::InlinePolicy;
 use quorate::prelude::*;
+use quorate::sending::InlinePolicy;
 use quorate::testing;
 use tests::PATIENCE;
 use tokio::task;

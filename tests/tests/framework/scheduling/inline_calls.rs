@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use quorate::prelude::*;
+use quorate::sending::{InlineCalls, InlinePolicy};
 use quorate::testing::{self, ActorWatch, Log, TestLease};
-use quorate::{InlineCalls, InlinePolicy};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task;
 

@@ -4,8 +4,9 @@ use std::sync::{Arc, Barrier};
 use std::thread::{self, ThreadId};
 
 use quorate::prelude::*;
+use quorate::sending::{InlineCalls, InlinePolicy};
 use quorate::testing::{Log, wait_for};
-use quorate::{CastError, InlineCalls, InlinePolicy, StartError};
+use quorate::{CastError, StartError};
 use tokio::sync::oneshot;
 use tokio::task;
 

@@ -1,7 +1,7 @@
 //! Management of children at run time, under the names of OTP's `supervisor_SUITE`: start,
 //! terminate, restart, delete, list and count.
 //!
-//! The rules R1 to R42 are in `quorate::supervision::rules`.
+//! The rules R1 to R42 are in `docs/internals/supervision-rules.md`.
 //!
 //! | Case | Difference |
 //! |-|-|
@@ -93,7 +93,8 @@ fn child_adm_r21_a_restarting_child_can_be_neither_restarted_nor_deleted() {
     testing::run(async {
         let (system, log) = (System::new("test"), Log::default());
         let [a, b, c] = plans(&log);
-        let minute = quorate::Backoff::new(Duration::from_mins(1), Duration::from_mins(1));
+        let minute =
+            quorate::lifecycle::Backoff::new(Duration::from_mins(1), Duration::from_mins(1));
         let spec = Trio::spec(a.spec(), b.spec().backoff(minute), c.spec());
         let trio = system.spawn(spec).await.unwrap();
         trio.b.fail().await.unwrap();
@@ -201,7 +202,8 @@ fn child_specs_r10_a_known_id_is_reported_before_a_taken_name() {
 fn which_children_r23_lists_each_status_in_start_order() {
     testing::run(async {
         let (system, log) = (System::new("test"), Log::default());
-        let minute = quorate::Backoff::new(Duration::from_mins(1), Duration::from_mins(1));
+        let minute =
+            quorate::lifecycle::Backoff::new(Duration::from_mins(1), Duration::from_mins(1));
         let [a, b, c] = plans(&log);
         let spec = Trio::spec(a.spec(), b.spec().backoff(minute), c.spec());
         let trio = system.spawn(spec).await.unwrap();

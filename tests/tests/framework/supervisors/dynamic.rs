@@ -1,7 +1,7 @@
 //! Dynamic supervisors, under the names of OTP's `supervisor_SUITE` (`simple_one_for_one`) and of
 //! Elixir's `dynamic_supervisor_test`.
 //!
-//! The rules R1 to R42 are in `quorate::supervision::rules`.
+//! The rules R1 to R42 are in `docs/internals/supervision-rules.md`.
 //!
 //! | Case | Difference |
 //! |-|-|
@@ -236,7 +236,8 @@ fn elixir_start_child_with_different_returns_and_a_panic_in_the_start() {
 fn elixir_start_child_with_max_children_r26_restarting_children_count() {
     testing::run(async {
         let (system, log) = (System::new("test"), Log::default());
-        let minute = quorate::Backoff::new(Duration::from_mins(1), Duration::from_mins(1));
+        let minute =
+            quorate::lifecycle::Backoff::new(Duration::from_mins(1), Duration::from_mins(1));
         let workers = workers(&system, Workers::spec().max_children(2)).await;
         let [a, b, c] = plans(&log);
         let first = workers.start(a.spec().backoff(minute)).await.unwrap();

@@ -88,7 +88,7 @@ fn a_group_restarts_without_a_child_whose_lease_expires_during_its_back_off() {
         let waits = b
             .spec()
             .lease(lease.lease("singleton", 1))
-            .backoff(quorate::Backoff::new(minute, minute));
+            .backoff(quorate::lifecycle::Backoff::new(minute, minute));
         let all = system
             .spawn(OneForAllTrio::spec(a.spec(), waits, c.spec()))
             .await

@@ -1,6 +1,6 @@
 //! Too many restarts: the limit can be set, the program is told, and a pool comes back.
 
-use quorate::PoolError;
+use quorate::pools::PoolError;
 use quorate::prelude::*;
 use quorate::supervision::DEFAULT_PERIOD;
 use quorate::testing::{self, advance, settle};

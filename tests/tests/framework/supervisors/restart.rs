@@ -1,7 +1,7 @@
 //! Restarts by all strategies, and escalation after too many restarts, under the names of OTP's
 //! `supervisor_SUITE`.
 //!
-//! The rules R1 to R42 are in `quorate::supervision::rules`. Restarts that fail are in
+//! The rules R1 to R42 are in `docs/internals/supervision-rules.md`. Restarts that fail are in
 //! `restart_loop.rs`.
 //!
 //! | Case | Difference |

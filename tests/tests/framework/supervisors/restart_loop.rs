@@ -1,7 +1,7 @@
 //! Restarts that fail again and again, under the names of OTP's `supervisor_SUITE`.
 //!
 //! During such a loop a supervisor still answers requests, and can be stopped. The rules R1 to R42
-//! are in `quorate::supervision::rules`.
+//! are in `docs/internals/supervision-rules.md`.
 //!
 //! | Case | Difference |
 //! |-|-|
@@ -134,7 +134,8 @@ fn hanging_restart_loop_a_system_can_be_stopped_during_a_back_off() {
     testing::run(async {
         let (system, log) = (System::new("test"), Log::default());
         let plan = Plan::new("a", &log);
-        let backoff = quorate::Backoff::new(Duration::from_mins(1), Duration::from_mins(1));
+        let backoff =
+            quorate::lifecycle::Backoff::new(Duration::from_mins(1), Duration::from_mins(1));
         let worker = system.spawn(plan.spec().backoff(backoff)).await.unwrap();
         plan.fail(u32::MAX);
         worker.fail().await.unwrap();

@@ -1,15 +1,16 @@
 //! Automatic shutdown, under the names of OTP's `supervisor_SUITE`.
 //!
-//! The rules R1 to R42 are in `quorate::supervision::rules`.
+//! The rules R1 to R42 are in `docs/internals/supervision-rules.md`.
 //!
 //! | Case | Difference |
 //! |-|-|
 //! | `significant_upgrade_*` | not applicable: flags are constants of a type, and code is not changed while it runs |
 //! | `nonsignificant_*` with `auto_shutdown = never` | refused: see `sup_start_map_faulty_specs` in `start.rs` |
 
+use quorate::__private::SpecProblem;
 use quorate::StartError;
 use quorate::prelude::*;
-use quorate::supervision::{DynamicSupervisor, SpecProblem, SupervisorSpec};
+use quorate::supervision::{DynamicSupervisor, SupervisorSpec};
 use quorate::testing::{self, ActorWatch, Log};
 use tests::workers::{Plan, Worker, plans, settle_restarts, take_starts};
 

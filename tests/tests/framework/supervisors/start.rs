@@ -1,6 +1,6 @@
 //! Starts of supervisors, under the names of OTP's `supervisor_SUITE`.
 //!
-//! The rules R1 to R42 are in `quorate::supervision::rules`. The management of children at run time
+//! The rules R1 to R42 are in `docs/internals/supervision-rules.md`. The management of children at run time
 //! is in `children.rs`, and stops are in `stop.rs`.
 //!
 //! | Case | Difference |
@@ -10,12 +10,11 @@
 
 use std::time::Duration;
 
+use quorate::__private::{AutoShutdown, Flags, Policy, SpecProblem, Strategy};
+use quorate::StartError;
 use quorate::prelude::*;
-use quorate::supervision::{
-    AutoShutdown, ChildCounts, DynamicSupervisor, Flags, RestartError, SpecProblem, Strategy,
-};
+use quorate::supervision::{ChildCounts, DynamicSupervisor, RestartError};
 use quorate::testing::{self, ActorWatch, Log};
-use quorate::{Policy, StartError};
 use tests::workers::{
     Plan, TRIO_STOPS, Trio, Worker, plans, settle_restarts, statuses, trio, trio_spec,
 };

@@ -1,6 +1,6 @@
 //! Stops of supervisors and their children, under the names of OTP's `supervisor_SUITE`.
 //!
-//! The rules R1 to R42 are in `quorate::supervision::rules`.
+//! The rules R1 to R42 are in `docs/internals/supervision-rules.md`.
 //!
 //! | Case | Difference |
 //! |-|-|
@@ -146,7 +146,8 @@ fn sup_stop_race_a_child_that_ends_while_a_sibling_is_stopped_is_not_restarted()
 fn sup_stop_race_a_restart_after_a_back_off_is_cancelled_by_the_stop() {
     testing::run(async {
         let (system, log) = (System::new("test"), Log::default());
-        let second = quorate::Backoff::new(Duration::from_secs(1), Duration::from_secs(1));
+        let second =
+            quorate::lifecycle::Backoff::new(Duration::from_secs(1), Duration::from_secs(1));
         let [a, b, c] = plans(&log);
         let c = c.stopping_for(Duration::from_secs(4));
         let spec = Trio::spec(a.spec().backoff(second), b.spec(), c.spec());

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use quorate::CallError;
+use quorate::lifecycle::Backoff;
 use quorate::prelude::*;
 use quorate::supervision::DynamicSupervisor;
 use quorate::testing::{self, Log};
-use quorate::{Backoff, CallError};
 use tests::test_process::run_alone;
 use tests::workers::{Worker, plans, settle_restarts};
 use tracing::span::{Attributes, Id, Record};

@@ -1,6 +1,6 @@
 //! Calls and casts between nodes with other types.
 
-use quorate::MemoryStore;
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
 
 use super::{Server, counted, new, old, swapped, with_coupon};

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use quorate::durable::{MemoryStore, StateStore as _, StoredState, Table};
+use quorate::message::Message;
 use quorate::prelude::*;
 use quorate::testing::SchemaCheck;
-use quorate::{MemoryStore, Message, StateStore as _, StoredState, Table};
 
 macro_rules! messages {
     ($($item:item)*) => {$(#[message] #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)] $item)*};

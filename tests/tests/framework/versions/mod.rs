@@ -11,7 +11,7 @@ mod once;
 mod renames;
 mod stored;
 
-use quorate::MemoryStore;
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 

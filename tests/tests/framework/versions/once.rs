@@ -1,7 +1,7 @@
 //! Calls with an idempotency key that are repeated by another version, or at another version.
 
+use quorate::durable::{MemoryStore, StateStore as _};
 use quorate::prelude::*;
-use quorate::{MemoryStore, StateStore as _};
 
 use super::{Server, counted, marked, new, old, swapped, with_coupon};
 

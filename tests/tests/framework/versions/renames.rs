@@ -1,8 +1,8 @@
 //! A program with new names and wider integers shares its data and its calls with the one before.
 
+use quorate::durable::{Effect, GaveUp, MemoryStore, StoredState};
 use quorate::prelude::*;
 use quorate::testing::SchemaCheck;
-use quorate::{Effect, GaveUp, MemoryStore, StoredState};
 use tokio::time::sleep;
 
 use super::Server;
@@ -253,7 +253,7 @@ async fn a_wider_integer_does_not_skip_a_from() {
     }
     let store = MemoryStore::default();
     let first = StoredState::of(&FirstEuros { price: 2 });
-    quorate::StateStore::save(&store, Some(first))
+    quorate::durable::StateStore::save(&store, Some(first))
         .await
         .unwrap();
     let till = System::new("shop").spawn(Till::spec().store(store)).await;
@@ -270,7 +270,7 @@ async fn a_rollback_does_not_let_a_from_run_twice() {
 
     let store = MemoryStore::default();
     let converted = StoredState::of(&Cents { price: 200 });
-    let saved = quorate::StateStore::save(&store, Some(converted));
+    let saved = quorate::durable::StateStore::save(&store, Some(converted));
     saved.await.unwrap();
     let started = System::new("shop")
         .spawn(OldTill::spec().store(store))

@@ -1,8 +1,9 @@
 //! States and reminders that another version has saved.
 
+use quorate::durable::{MemoryStore, StateStore as _, StoredState};
+use quorate::message::{Archive, Message};
 use quorate::prelude::*;
 use quorate::testing::{SchemaCheck, advance, run};
-use quorate::{Archive, MemoryStore, Message, StateStore as _, StoredState};
 
 use super::{counted, marked, new, old, swapped, with_coupon};
 

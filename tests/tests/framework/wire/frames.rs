@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use proptest::prelude::*;
-use quorate::remote::code;
 use quorate::remote::frame::{
     BODY_BYTES_MAX, CONTROL_BYTES_MAX, Frame, FrameError, FrameHeader, HEADER_BYTES, Kind,
     REPLY_HEAD_BYTES, Refused, Reply, RequestHead, TRACE_BYTES, padded_bytes,
 };
 use quorate::remote::incoming::{Incoming, RECEIVE_BYTES};
-use quorate::remote::outgoing::{ANSWER_BYTES_MAX, AppendError, OUTGOING_BYTES_MAX, Outgoing};
+use quorate::remote::outgoing::{AppendError, Outgoing};
+use quorate::remote::{ANSWER_BYTES_MAX, OUTGOING_BYTES_MAX, code};
 use quorate::trace::TraceParent;
 use rkyv::util::AlignedVec;
 use tests::frames::{cast_head, crc32, encode, feed, hex, outcome, reply};

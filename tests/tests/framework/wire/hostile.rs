@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use quorate::prelude::*;
-use quorate::remote::code;
 use quorate::remote::frame::{Frame, FrameHeader, HEADER_BYTES, Kind, Outcome};
 use quorate::remote::handshake::{self, Hello, HelloError};
-use quorate::remote::outgoing::OUTGOING_BYTES_MAX;
 use quorate::remote::session::{CloseReason, Heartbeat};
-use quorate::remote::{ConnectError, ConnectOptions, ListenOptions, Listener, Peer};
+use quorate::remote::{
+    ConnectError, ConnectOptions, ListenOptions, Listener, OUTGOING_BYTES_MAX, Peer, code,
+};
 use quorate::testing::wait_for;
 use tests::PATIENCE;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

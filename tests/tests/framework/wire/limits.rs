@@ -7,15 +7,17 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::task::{Context, Waker};
 use std::time::Duration;
 
-use quorate::Message;
+use quorate::message::Message;
 use quorate::prelude::*;
-use quorate::remote::code;
-use quorate::remote::frame::{ARCHIVE_BYTES_MAX, Frame, Kind, Outcome};
+use quorate::remote::frame::{Frame, Kind, Outcome};
 use quorate::remote::handshake::Hello;
 use quorate::remote::incoming::Incoming;
 use quorate::remote::outgoing::Outgoing;
-use quorate::remote::session::{Action, Handles, Heartbeat, MONITORS_MAX, Pulse, Session};
-use quorate::remote::{ConnectOptions, HANDSHAKES_MAX, ListenOptions, Listener, Peer};
+use quorate::remote::session::{Action, Handles, Heartbeat, Pulse, Session};
+use quorate::remote::{
+    ARCHIVE_BYTES_MAX, ConnectOptions, HANDSHAKES_MAX, ListenOptions, Listener, MONITORS_MAX, Peer,
+    code,
+};
 use quorate::testing::wait_for;
 use rkyv::Place;
 use rkyv::rancor::{Fallible, Source};

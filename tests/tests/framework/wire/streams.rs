@@ -3,10 +3,11 @@
 use futures_util::StreamExt as _;
 use proptest::prelude::RngExt as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
+use quorate::__private::shape;
 use quorate::prelude::*;
 use quorate::remote::frame::{Frame, RequestHead};
-use quorate::remote::{ListenOptions, Listener, shape};
-use quorate::{ReplyStream, StreamError};
+use quorate::remote::{ListenOptions, Listener};
+use quorate::streams::{ReplyStream, StreamError};
 use tests::frames::{cast_head, reply};
 use tokio::sync::mpsc;
 

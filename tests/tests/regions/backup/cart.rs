@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate::{ReadError, Table};
+use quorate::durable::{ReadError, Table};
 use quorate_regions::prelude::*;
 use tests::three_regions::until;
 

@@ -11,10 +11,10 @@ use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt as _;
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
+use tests::dice::Dice;
 
 use super::files::SAMPLE;
 use super::world::Folder;
-use crate::lease_sim::dice::Dice;
 
 /// The fields with stored bytes.
 const ENCODED: [&str; 4] = [
@@ -29,10 +29,10 @@ fn damage_bytes(dice: &mut Dice, bytes: &mut Vec<u8>) {
     let at = dice.below(bytes.len() + 1);
     let new = match dice.below(8) {
         0 => return bytes.truncate(at),
-        1 => return bytes.insert(at, dice.any() as u8),
+        1 => return bytes.insert(at, dice.number() as u8),
         2 => vec![b"\0\n\x1b\"\\"[dice.below(5)]],
         3..6 => NUMBERS[dice.below(NUMBERS.len())].to_le_bytes()[..1 << dice.below(4)].to_vec(),
-        _ => vec![dice.any() as u8],
+        _ => vec![dice.number() as u8],
     };
     bytes
         .iter_mut()
@@ -94,7 +94,7 @@ fn damaged_file(dice: &mut Dice) -> Vec<u8> {
 
 /// Returns whether the file was accepted.
 async fn run_case(folder: &Folder, seed: u64) -> bool {
-    folder.write("a.jsonl", damaged_file(&mut Dice::new(seed)));
+    folder.write("a.jsonl", damaged_file(&mut Dice(seed)));
     let printed = folder.run("verify a.jsonl").await;
     let (Ok(text) | Err(text)) = &printed;
     assert!(!text.contains('\x1b'), "{text:?}");

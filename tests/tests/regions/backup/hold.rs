@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate::host::ActorMutation;
 use quorate::testing::Simulation;
-use quorate_regions::mutations::Mutation;
+use quorate_protocol::mutations::Mutation;
 use tests::simulate;
 use tokio::time::sleep;
 

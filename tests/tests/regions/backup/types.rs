@@ -1,6 +1,6 @@
 //! A restore checks each value against the types of the program, before it replaces any (B6).
 
-use quorate::{ReadError, Table};
+use quorate::durable::{ReadError, Table};
 use quorate_regions::prelude::*;
 use tests::simulate;
 

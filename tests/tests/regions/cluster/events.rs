@@ -2,8 +2,9 @@
 //! its machine.
 
 use quorate::prelude::*;
+use quorate_regions::ClusterSupervisor;
+use quorate_regions::operating::{ClusterEvent, ClusterEvents};
 use quorate_regions::testing::TestCluster;
-use quorate_regions::{ClusterEvent, ClusterEvents, ClusterSupervisor};
 use tests::counter::Counter;
 use tests::three_regions::{ONE_NODE_EACH, REGIONS, until};
 use tests::{PATIENCE, simulate};

@@ -4,12 +4,13 @@ use std::error::Error;
 use std::{fmt, io};
 
 use axum::response::IntoResponse as _;
+use quorate::durable::{FileStore, GaveUp, MemoryStore};
 use quorate::prelude::*;
 use quorate::remote::ConnectError;
-use quorate::{
-    FileStore, GaveUp, HandlerError, MemoryStore, StartError, StreamError, SubscriptionError,
-};
-use quorate_regions::{ClientError, FindError, ForgetError, StartChildError};
+use quorate::streams::{StreamError, SubscriptionError};
+use quorate::{HandlerError, StartError};
+use quorate_regions::keyed::ForgetError;
+use quorate_regions::{ClientError, FindError, StartChildError};
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tracing::Level;
@@ -104,12 +105,12 @@ async fn no_answer_has_a_path_an_address_or_the_text_of_a_database() {
         CallError::Exited(failed()).into(),
         StartError::Failed(failed()).into(),
         StreamError::Interrupted(failed()).into(),
-        quorate::ReadError::Unavailable(why()).into(),
-        quorate::ReadError::Unreadable(why()).into(),
+        quorate::durable::ReadError::Unavailable(why()).into(),
+        quorate::durable::ReadError::Unreadable(why()).into(),
         ConnectError::Timeout { addr }.into(),
         quorate::Error::from(ConnectError::Timeout { addr }).into(),
-        quorate_regions::ReadError::Store(why()).into(),
-        quorate_regions::ReadError::Damaged(why()).into(),
+        quorate_regions::keyed::ReadError::Store(why()).into(),
+        quorate_regions::keyed::ReadError::Damaged(why()).into(),
         ForgetError::Store(why()).into(),
         StartChildError::<Till>::Failed(why()).into(),
         ClientError::NoNode(why()).into(),

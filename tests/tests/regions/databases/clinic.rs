@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use quorate::durable::{Effect, EffectError, ReadError, Table};
+use quorate_regions::keyed::{Index, KeyedActors};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestNode;
-use quorate_regions::{Index, KeyedActors};
 use tests::PATIENCE;
 
 use super::Outcome;

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
-use quorate::Table;
+use quorate::durable::Table;
 use quorate::prelude::*;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::testing::{TestCluster, TestNode};

@@ -9,7 +9,7 @@ use tests::test_process::TestProcess;
 use tests::three_regions::until;
 
 static FILES: Name<File> = Name::new("files");
-static LINES: quorate::Table<u8, String> = quorate::Table::new("lines");
+static LINES: quorate::durable::Table<u8, String> = quorate::durable::Table::new("lines");
 /// Set in the process that has the small volume.
 pub(crate) const INSIDE: &str = "TEST_SMALL_VOLUME";
 const FILE_BYTES: usize = 100_000;

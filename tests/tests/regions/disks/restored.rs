@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use quorate::ActorRef;
-use quorate_regions::replica::Role;
+use quorate_regions::operating::Role;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tests::log_capture::LogCapture;
 use tests::simulate;

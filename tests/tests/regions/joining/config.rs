@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use quorate_regions::config::{
-    Config, ConfigError, DiscoveryConfig, Failback, HostPort, NodeName, Overrun, RegionName,
-    SingletonScope, Timings, TlsConfig,
-};
+use quorate_protocol::id::{HostPort, SingletonScope};
+use quorate_regions::Config;
+use quorate_regions::config::sections::{DiscoveryConfig, Failback, Overrun, Timings, TlsConfig};
+use quorate_regions::config::{ConfigError, NodeName, RegionName};
 
 mod databases;
 mod environment;

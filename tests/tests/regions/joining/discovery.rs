@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use quorate_regions::config::{DiscoveryConfig, HostPort, RegionName};
+use quorate_protocol::id::HostPort;
+use quorate_regions::config::RegionName;
+use quorate_regions::config::sections::DiscoveryConfig;
 use quorate_regions::discovery::{Contacts, Discovery, DiscoveryError};
 use rigs::dns::{DnsServer, Fault, Record};
 use tests::PATIENCE;

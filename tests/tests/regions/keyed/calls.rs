@@ -8,8 +8,9 @@ use std::task::Poll;
 
 use quorate::CallError;
 use quorate::prelude::*;
+use quorate_regions::ClusterBuilder;
+use quorate_regions::keyed::KeyedActors;
 use quorate_regions::testing::{TestCluster, TestNode};
-use quorate_regions::{ClusterBuilder, KeyedActors};
 use tests::three_regions::{ONE_NODE_EACH, REGIONS, until};
 use tests::{PATIENCE, simulate};
 

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use futures_util::future::join_all;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
-use quorate::{Effect, EffectError, GaveUp, Table};
+use quorate::durable::{Effect, EffectError, GaveUp, Table};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 use tests::log_capture::LogCapture;

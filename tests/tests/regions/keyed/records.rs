@@ -7,10 +7,9 @@ use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
 use quorate::prelude::*;
+use quorate_regions::keyed::{ForgetError, KeyCursor, KeyedActors, ReadError};
 use quorate_regions::testing::{TestCluster, TestNode};
-use quorate_regions::{
-    ClusterBuilder, ClusterSupervisor, ForgetError, KeyCursor, KeyedActors, ReadError,
-};
+use quorate_regions::{ClusterBuilder, ClusterSupervisor};
 use tests::three_regions::{ONE_NODE_EACH, TERM, until};
 use tests::{PATIENCE, simulate};
 use tokio::task::JoinSet;
@@ -312,7 +311,9 @@ fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
             until("only the expected keys are left", is_left).await;
         };
         // The largest state, which no map of a shard could hold.
-        let overhead = quorate::StoredState::of(&String::new()).bytes.len();
+        let overhead = quorate::durable::StoredState::of(&String::new())
+            .bytes
+            .len();
         put(&carts, "ann", &"x".repeat((1 << 20) - 8 - overhead), None).await;
         put_all(
             &carts,

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use quorate::prelude::*;
+use quorate_regions::ClusterBuilder;
 use quorate_regions::cli::Exit;
+use quorate_regions::operating::{HandOffError, HandOffTarget};
 use quorate_regions::testing::TestCluster;
-use quorate_regions::{ClusterBuilder, HandOffError, HandOffTarget};
 use tests::counter::Counter;
 use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, until};

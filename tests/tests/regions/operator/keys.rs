@@ -99,7 +99,7 @@ impl OtherLamp {
 
 fn program(node: ClusterBuilder) -> ClusterBuilder {
     let spec = || {
-        let spec = Lamp::spec().inline_calls(quorate::InlineCalls::Off);
+        let spec = Lamp::spec().inline_calls(quorate::sending::InlineCalls::Off);
         spec.shutdown(Shutdown::After(Duration::from_millis(200)))
     };
     node.keyed(LAMPS, move |_| spec())

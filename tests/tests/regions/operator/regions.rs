@@ -6,8 +6,9 @@ use std::path::PathBuf;
 
 use quorate::prelude::*;
 use quorate_regions::cli::Exit;
-use quorate_regions::config::DiscoveryConfig;
-use quorate_regions::{Cluster, Config, JoinError};
+use quorate_regions::config::sections::DiscoveryConfig;
+use quorate_regions::joining::JoinError;
+use quorate_regions::{Cluster, Config};
 use tempfile::TempDir;
 use tests::ports::free_address;
 use tests::test_process::TestProcess;

@@ -1,7 +1,7 @@
 //! Effects of keyed actors whose records are in the database.
 
+use quorate::durable::{Effect, EffectError, GaveUp};
 use quorate::prelude::*;
-use quorate::{Effect, EffectError, GaveUp};
 use quorate_regions::ClusterBuilder;
 use tests::three_regions::until;
 
@@ -22,7 +22,7 @@ impl Payer {
     pub async fn buy(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         let payments = (0..100).map(|it| PAY.with(it).then(Self::paid));
         payments
-            .fold(cx.save_with_reply(&self.0), quorate::Saving::run)
+            .fold(cx.save_with_reply(&self.0), quorate::durable::Saving::run)
             .await
     }
 

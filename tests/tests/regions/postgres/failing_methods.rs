@@ -1,7 +1,8 @@
 //! A method whose reads or saves meet an outage of the server counts exactly once.
 
+use quorate::HandlerError;
+use quorate::durable::Table;
 use quorate::prelude::*;
-use quorate::{HandlerError, Table};
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{ClusterBuilder, ClusterSupervisor};
 use tests::PATIENCE;

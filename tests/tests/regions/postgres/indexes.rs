@@ -1,6 +1,7 @@
 //! Indexes of keyed actors whose records are in the database.
 
-use quorate_regions::{ClusterBuilder, Index};
+use quorate_regions::ClusterBuilder;
+use quorate_regions::keyed::Index;
 use tests::three_regions::until;
 
 use super::server::Server;

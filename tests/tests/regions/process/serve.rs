@@ -5,8 +5,8 @@ use std::pin::pin;
 
 use quorate::testing::wait_for;
 use quorate_regions::prelude::*;
+use quorate_regions::serving::{ServeError, Stopping};
 use quorate_regions::testing::TestCluster;
-use quorate_regions::{ServeError, Stopping};
 use tests::test_process::{Signal, run_alone, signal};
 use tests::{PATIENCE, simulate};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

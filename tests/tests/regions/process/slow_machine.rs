@@ -14,7 +14,8 @@ use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate::prelude::*;
-use quorate_regions::{Cluster, Config, Status, generate_secret};
+use quorate_regions::operating::Status;
+use quorate_regions::{Cluster, Config, generate_secret};
 use tests::processor_share::ProcessorShare;
 use tests::test_process::{Signal, TestProcess, signal};
 

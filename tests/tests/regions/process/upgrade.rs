@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use quorate::prelude::*;
-use quorate_regions::format::NEXT_FORMAT_VAR;
+use quorate_protocol::format::NEXT_FORMAT_VAR;
 use quorate_regions::{Client, Cluster, Config};
 use tests::PATIENCE;
 use tests::test_process::TestProcess;

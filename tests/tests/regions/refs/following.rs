@@ -127,7 +127,7 @@ fn refs_that_were_sent_or_saved_reach_the_next_instances_of_their_actors() {
         // Later releases must read this form.
         let stored = Archive::of(&saved[1]).as_bytes().to_vec();
         assert!(stored.starts_with(b"\0ntest/clerks\0ann"), "{stored:?}");
-        let json = quorate::StoredState::of(&saved[1]).to_json();
+        let json = quorate::durable::StoredState::of(&saved[1]).to_json();
         assert_eq!(json.unwrap(), r#"{"name":"test/clerks","key":"ann"}"#);
     });
 }

@@ -2,7 +2,8 @@
 
 use quorate::prelude::*;
 use quorate::remote::LookupError;
-use quorate_regions::{ClientError, Cluster, FindError, HandOffTarget, MemberStatus};
+use quorate_regions::operating::{HandOffTarget, MemberStatus};
+use quorate_regions::{ClientError, Cluster, FindError};
 use tests::three_regions::{REGIONS, until};
 use tests::{PATIENCE, simulate};
 

@@ -2,8 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 
+use quorate::ActorId;
+use quorate::durable::StoredState;
+use quorate::lifecycle::{Down, Info};
 use quorate::prelude::*;
-use quorate::{ActorId, Down, Info, StoredState};
 use quorate_regions::ClusterBuilder;
 use quorate_regions::testing::TestCluster;
 use tests::three_regions::until;

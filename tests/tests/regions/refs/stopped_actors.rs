@@ -74,7 +74,7 @@ fn calls_behind_a_stop_reach_the_next_keyed_actor_singleton_or_member() {
         let gate = Arc::new(Semaphore::new(0));
         let spec = Cart::spec(Arc::clone(&gate));
         let member = (spec.clone().restart(Restart::Transient))
-            .reminder_store(quorate::MemoryStore::default())
+            .reminder_store(quorate::durable::MemoryStore::default())
             .group(SPARE);
         let program = move |node: ClusterBuilder| {
             if node.config().node.name.as_str() != "n0" {

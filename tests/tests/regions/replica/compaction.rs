@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::MetadataExt;
 
-use quorate_regions::id::Epoch;
-use quorate_regions::lease::{OpKind, SaveLabel, State};
+use quorate_protocol::id::Epoch;
+use quorate_protocol::lease::{OpKind, SaveLabel, State};
 
 use super::region::{
     Region, TIMEOUT, acceptor, claim, fast_timing, op, resource, wait_until_caught_up,

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use quorate_regions::formation::{FormationState, FormedGroup};
-use quorate_regions::id::{RaftGroupId, RegionName};
-use quorate_regions::replica::{DataDir, DataDirOwner, OpenError, RaftId, Replica, StartError};
+use quorate_protocol::formation::{FormationState, FormedGroup};
+use quorate_protocol::id::{RaftGroupId, RaftId, RegionName};
+use quorate_regions::replica::{DataDir, DataDirOwner, OpenError, Replica, StartError};
 
 use super::region::{Region, fast_timing, node, owner};
 

@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use proptest::prelude::Rng;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use quorate_regions::replica::{ProposeError, Role, RpcKind};
+use quorate_regions::operating::Role;
+use quorate_regions::replica::{ProposeError, RpcKind};
 
 use super::region::{
     Region, TIMEOUT, acceptor, claim, fast_timing, resource, wait_for_status, wait_until_caught_up,

@@ -4,12 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use quorate_regions::formation::FormedGroup;
-use quorate_regions::id::{NodeName, RegionName};
-use quorate_regions::lease::{ConfigBallot, Outcome, Reply, Request, RequestKind, members_digest};
-use quorate_regions::replica::{
-    Admission, ProposeError, RaftGroupError, RaftId, RaftTiming, Replica, Role,
-};
+use quorate_protocol::formation::FormedGroup;
+use quorate_protocol::id::{NodeName, RaftId, RegionName};
+use quorate_protocol::lease::{ConfigBallot, Outcome, Reply, Request, RequestKind, members_digest};
+use quorate_regions::operating::Role;
+use quorate_regions::replica::{Admission, ProposeError, RaftGroupError, RaftTiming, Replica};
 
 use tests::three_regions::until;
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use quorate_regions::lease::OpKind;
+use quorate_protocol::lease::OpKind;
 use quorate_regions::replica::{Admission, RaftTiming, Replica};
 use tokio::task::JoinSet;
 

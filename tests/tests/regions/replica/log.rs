@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use quorate_regions::lease::{
+use quorate_protocol::lease::{
     Drift, MemberRecord, OPS_MAX, OpKind, Outcome, RECORD_BYTES_MAX, Reply,
 };
-use quorate_regions::replica::{ProposeError, RaftTiming, Role};
+use quorate_regions::operating::Role;
+use quorate_regions::replica::{ProposeError, RaftTiming};
 
 use super::region::{
     Region, TERM, TIMEOUT, acceptor, claim, claim_request, fast_timing, initial_replicas, node, op,
@@ -184,7 +185,7 @@ async fn a_replica_catches_up_from_a_snapshot_after_a_long_absence() {
 async fn a_group_of_one_replica_elects_itself() {
     let mut region = Region::stopped(fast_timing());
     let (id, name) = initial_replicas().remove(0);
-    let formed = quorate_regions::formation::FormedGroup {
+    let formed = quorate_protocol::formation::FormedGroup {
         group: super::region::GROUP,
         id,
         voters: std::collections::BTreeMap::new(),

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use quorate_regions::id::{Ballot, NodeName, ResourceId, ResourceName};
-use quorate_regions::lease::{OpKind, Outcome, Refusal, Reply, Request, RequestKind, Seq};
-use quorate_regions::records::RecordRequest;
+use quorate_protocol::id::{Ballot, NodeName, ResourceId, ResourceName};
+use quorate_protocol::lease::{OpKind, Outcome, Refusal, Reply, Request, RequestKind, Seq};
+use quorate_protocol::records::RecordRequest;
 use quorate_regions::replica::{DataDir, ProposeError, Replica};
 
 use super::region::{
     GROUP, Region, TIMEOUT, acceptor, binding, claim, east, fast_timing, node, op, owner, resource,
     wait_until_caught_up, within_timeout,
 };
-use quorate_regions::id::ProcessId;
+use quorate_protocol::id::ProcessId;
 
 /// Returns a request for the promise of a regional singleton.
 fn prepare() -> Request {

@@ -4,8 +4,9 @@ use std::fs;
 use std::os::unix::fs::{chown, symlink};
 use std::path::{Path, PathBuf};
 
-use quorate_regions::formation::FormedGroup;
-use quorate_regions::replica::{DataDir, RaftId};
+use quorate_protocol::formation::FormedGroup;
+use quorate_protocol::id::RaftId;
+use quorate_regions::replica::DataDir;
 
 use super::region::{GROUP, Region, fast_timing, node, owner};
 

@@ -3,9 +3,9 @@
 use std::fs;
 use std::ops::Range;
 
-use quorate_regions::id::Epoch;
-use quorate_regions::lease::State;
-use quorate_regions::records::{
+use quorate_protocol::id::Epoch;
+use quorate_protocol::lease::State;
+use quorate_protocol::records::{
     Order, Record, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead,
 };
 use quorate_regions::replica::{Admission, DataDir, OpenError, RaftTiming, Replica};

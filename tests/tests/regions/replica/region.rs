@@ -7,17 +7,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use quorate_regions::formation::{DiskId, FormationState, FormedGroup, InitialVoter};
-use quorate_regions::id::{
-    Ballot, ConfigVersion, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId,
-    StoreGeneration,
+use quorate_protocol::formation::{DiskId, FormationState, FormedGroup, InitialVoter};
+use quorate_protocol::id::{
+    Ballot, ConfigVersion, NodeName, ProcessId, RaftGroupId, RaftId, RaftNode, RegionName,
+    ResourceId, StoreGeneration,
 };
-use quorate_regions::lease::{
+use quorate_protocol::lease::{
     Acceptor, Binding, Drift, Op, OpKind, Outcome, RegionSet, Request, RequestKind, Seq, Time,
 };
 use quorate_regions::replica::{
-    DataDir, DataDirOwner, MemoryNetwork, RaftId, RaftNode, RaftTiming, RaftTransport, Replica,
-    ReplicaStatus, RpcFuture, RpcKind,
+    DataDir, DataDirOwner, MemoryNetwork, RaftTiming, RaftTransport, Replica, ReplicaStatus,
+    RpcFuture, RpcKind,
 };
 use tempfile::TempDir;
 use tests::PATIENCE;

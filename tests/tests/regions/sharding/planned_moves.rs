@@ -6,7 +6,8 @@ mod failing_target;
 
 use std::sync::{Arc, Mutex, mpsc};
 
-use quorate::{CallError, Shutdown};
+use quorate::CallError;
+use quorate::lifecycle::Shutdown;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;

@@ -1,8 +1,9 @@
 //! Keyed actors and supervised children, while the types of their states and arguments change.
 
 use quorate::CallError;
+use quorate_regions::operating::{HandOffError, HandOffTarget, HolderStatus};
 use quorate_regions::testing::{TestCluster, TestNode};
-use quorate_regions::{ClusterBuilder, HandOffError, HandOffTarget, HolderStatus, StartChildError};
+use quorate_regions::{ClusterBuilder, StartChildError};
 use tests::three_regions::until;
 use tests::{PATIENCE, simulate};
 

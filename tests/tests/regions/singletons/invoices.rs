@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use quorate::prelude::*;
-use quorate_regions::HandOffTarget;
+use quorate_regions::operating::HandOffTarget;
 use quorate_regions::testing::TestCluster;
 use tests::three_regions::{ONE_NODE_EACH, REGIONS, TERM, until};
 use tests::{PATIENCE, simulate};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use quorate::prelude::*;
-use quorate_regions::HandOffTarget;
+use quorate_regions::operating::HandOffTarget;
 use quorate_regions::testing::TestCluster;
 use tests::three_regions::{ONE_NODE_EACH, REGIONS, until};
 use tests::{PATIENCE, simulate};

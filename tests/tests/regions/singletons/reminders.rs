@@ -1,8 +1,9 @@
 //! Reminders of singletons, by the clock of the regions.
 
 use quorate::prelude::*;
+use quorate_regions::ClusterBuilder;
+use quorate_regions::joining::JoinError;
 use quorate_regions::testing::{TestCluster, TestClusterError};
-use quorate_regions::{ClusterBuilder, JoinError};
 use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, until};
 

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering::SeqCst;
 
-use quorate::Table;
+use quorate::durable::Table;
 use quorate::prelude::*;
 use tests::{PATIENCE, until};
 use tokio::time::Instant;

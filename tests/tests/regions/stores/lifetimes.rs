@@ -1,7 +1,7 @@
 //! A state whose lifetime has ended is absent, also before the cluster has come to delete it.
 
 use quorate::prelude::*;
-use quorate_regions::KeyedActors;
+use quorate_regions::keyed::KeyedActors;
 use tests::PATIENCE;
 use tokio::task::JoinSet;
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
 use futures_util::future::BoxFuture;
+use quorate::durable::{ReadError, Table};
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{ReadError, Table};
 use quorate_regions::testing::TestNode;
 use quorate_regions::{ClusterBuilder, ClusterSupervisor};
 use tests::three_regions::until;

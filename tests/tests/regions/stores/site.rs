@@ -4,7 +4,8 @@ use std::marker::PhantomData;
 use std::sync::atomic::Ordering::SeqCst;
 
 use futures_util::future::BoxFuture;
-use quorate::{FileStore, StateStore as _, Stateful};
+use quorate::durable::{FileStore, StateStore as _};
+use quorate::host::Stateful;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};

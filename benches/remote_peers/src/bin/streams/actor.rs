@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use benches::runtime;
-use quorate::ReplyStream;
+use quorate::streams::ReplyStream;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, Listener};
 use tokio::runtime::Runtime;

@@ -4,7 +4,7 @@ use std::error::Error;
 use std::fmt;
 use std::time::Duration;
 
-/// The facts about one attempt of an [`Effect`](crate::Effect).
+/// The facts about one attempt of an [`Effect`](crate::durable::Effect).
 #[derive(Clone, Debug)]
 pub struct EffectAttempt {
     pub(super) key: String,
@@ -25,7 +25,7 @@ pub struct EffectError {
 
 impl EffectAttempt {
     /// Returns the idempotency key, which all attempts of this effect share. It is a random UUID,
-    /// unless the actor has [chosen one](crate::EffectRun::key).
+    /// unless the actor has [chosen one](crate::durable::EffectRun::key).
     pub fn key(&self) -> &str {
         &self.key
     }
@@ -37,7 +37,7 @@ impl EffectAttempt {
     }
 
     /// Returns a number that all attempts of this effect share. It rises with each effect
-    /// [in order](crate::Effect::in_order) that one actor saves, with gaps, and is below 2⁵³.
+    /// [in order](crate::durable::Effect::in_order) that one actor saves, with gaps, and is below 2⁵³.
     pub fn number(&self) -> u64 {
         self.number
     }
@@ -53,7 +53,7 @@ impl EffectError {
         }
     }
 
-    /// Creates a final failure, after which the effect is [given up](crate::GaveUp).
+    /// Creates a final failure, after which the effect is [given up](crate::durable::GaveUp).
     pub fn permanent(reason: impl fmt::Display) -> Self {
         Self {
             is_permanent: true,

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// The place after which a [`Subscription`](crate::Subscription) continues.
+/// The place after which a [`Subscription`](crate::streams::Subscription) continues.
 ///
 /// Each event comes with its position. To continue later, keep that position: it can be saved and
 /// sent in messages, and `to_string` and `parse` convert it to and from text, as for a browser. A

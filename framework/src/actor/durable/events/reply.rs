@@ -55,7 +55,7 @@ pub enum NoEvents {
 
 impl<T> Events<T> {
     /// Returns the reply for a subscriber that may not read, which gets
-    /// [`SubscriptionError::Refused`](crate::SubscriptionError::Refused).
+    /// [`SubscriptionError::Refused`](crate::streams::SubscriptionError::Refused).
     pub fn refused(why: impl Into<String>) -> Self {
         Self(Err(NoEvents::Refused(why.into())))
     }

@@ -21,8 +21,8 @@ use std::time::{Duration, Instant};
 use rkyv::util::AlignedVec;
 
 use super::{Credit, UNREAD_BYTES_MAX, cost};
-use crate::remote::frame::RequestHead;
 use crate::remote::wire::SERIES_BYTES;
+use crate::remote::wire::frame::RequestHead;
 use crate::remote::wire::header::u32_at;
 
 /// The limit on the total cost of one session's waiting casts. Its calls have the same limit.

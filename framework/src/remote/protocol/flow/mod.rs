@@ -13,7 +13,7 @@
 //! of the session bounds the receiver's memory. An actor's *backlog* is the queue of messages that
 //! wait for room in its mailbox. An actor has a credit of its own only while its backlog is long,
 //! so neither end keeps any state for an actor that keeps up. These are the rules W23 and W48 to
-//! W52 of the [wire format](crate::remote::wire_format). Pure.
+//! W52 of the wire format. Pure.
 
 mod backlogs;
 mod credits;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::remote::frame::{Outcome, Refused};
+use crate::remote::wire::frame::{Outcome, Refused};
 
 /// The limit on the refusals that wait to be sent. Casts with the same target, message id and
 /// reason share one refusal, and one read of the socket contains fewer different casts than this.

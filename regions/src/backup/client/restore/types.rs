@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 
-use quorate::StoredState;
+use quorate::durable::StoredState;
 use quorate::host::EntryContent;
 
 use super::plan::RestorePlan;

@@ -5,7 +5,7 @@
 //! Applying an entry changes only memory. A checkpoint is on disk before the log entries in it are
 //! purged. A restarted replica loads the checkpoint and applies the later entries again. An apply
 //! time is always read from this replica's own clock when an entry or a snapshot is applied
-//! ([L2](crate::docs::lease_protocol)).
+//! (L2).
 
 mod checkpoints;
 mod records;

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_regions::config::ConfigBuilder;
-use quorate_regions::{Epoch, Fence};
+use quorate_regions::fencing::{Epoch, Fence};
 use serde_json::{Map, Value};
 
 use super::command::Quorate;

@@ -1,6 +1,6 @@
 //! Links through redirected and pinned refs, and links of lease holders.
 
-use quorate::ExitError;
+use quorate::lifecycle::ExitError;
 use quorate::prelude::*;
 use quorate::testing::{self, Log, TestLease, settle};
 

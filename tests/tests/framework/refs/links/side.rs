@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate::ExitError;
+use quorate::lifecycle::ExitError;
 use quorate::prelude::*;
 use quorate::testing::Log;
 

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use quorate::ActorId;
+use quorate::lifecycle::ExitError;
 use quorate::prelude::*;
 use quorate::testing::{self, Log, settle};
-use quorate::{ActorId, ExitError};
 
 use super::side::{Side, side};
 

@@ -1,9 +1,9 @@
 //! An autosaved actor whose methods and hooks follow scripts.
 
 use quorate::HandlerError;
+use quorate::durable::{StateStore, Table};
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{StateStore, Table};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::sleep;
 

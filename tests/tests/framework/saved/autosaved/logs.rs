@@ -1,6 +1,6 @@
 //! The log names the causes that a caller cannot see, and has no false ones.
 
-use quorate::MemoryStore;
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;

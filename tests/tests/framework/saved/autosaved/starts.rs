@@ -1,7 +1,7 @@
 //! The `#[init]` of an autosaved actor, and the change from one form to the other.
 
+use quorate::durable::{StateStore, Table};
 use quorate::prelude::*;
-use quorate::{StateStore, Table};
 use tests::scripted_store::ScriptedStore;
 
 static VISITS: Table<u64, u64> = Table::new("visits");

@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, Mutex};
 
+use quorate::durable::{StateStore, StoredState, Storing};
 use quorate::prelude::*;
-use quorate::{StateStore, StoredState, Storing};
 use tests::scripted_store::ScriptedStore;
 
 pub(super) const LEDGER: Name<Ledger> = Name::new("ledger");

@@ -1,7 +1,7 @@
 //! The bounds of names and tails. Nothing is written beyond them.
 
+use quorate::durable::{MemoryStore, StateStore as _, Table};
 use quorate::prelude::*;
-use quorate::{MemoryStore, StateStore as _, Table};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::Instant;
 

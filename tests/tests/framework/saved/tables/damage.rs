@@ -10,11 +10,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use quorate::durable::{FileStore, MemoryStore, StateStore as _, StoredState};
 use quorate::host::{RowRange, RowSpace, RowStore, SpaceId};
-use quorate::{FileStore, MemoryStore, StateStore as _, StoredState};
 
 use super::{Shelf, fill, record};
-use crate::conversion::Dice;
+use tests::dice::Dice;
 
 const SPACE: SpaceId = SpaceId(1);
 const PAGE: usize = 4096;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use quorate::durable::{MemoryStore, StateStore, StoredState, Storing, Table};
 use quorate::host::{ActorMutation, SavedEntries, plant};
 use quorate::prelude::*;
-use quorate::{MemoryStore, StateStore, StoredState, Storing, Table};
 use tokio::time::sleep;
 
 const HOUR: Duration = Duration::from_hours(1);
@@ -125,7 +125,7 @@ impl StateStore for SlowStore {
         })
     }
 
-    fn clock(&self) -> Arc<dyn quorate::WallClock> {
+    fn clock(&self) -> Arc<dyn quorate::host::WallClock> {
         self.inner.clock()
     }
 

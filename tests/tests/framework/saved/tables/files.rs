@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
+use quorate::durable::{FileStore, ReadError, StateStore as _};
 use quorate::host::{RowSpace, SpaceId};
-use quorate::{FileStore, ReadError, StateStore as _};
 use tempfile::TempDir;
 use tests::PATIENCE;
 use tests::test_process::{TestProcess, run_alone};

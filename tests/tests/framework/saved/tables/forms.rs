@@ -1,9 +1,9 @@
 //! The bytes of entries are stored for ever, and damaged ones never panic.
 
 use proptest::prelude::{any, proptest};
+use quorate::durable::{MemoryStore, StateStore as _, StoredState, Table};
 use quorate::host::SavedEntries;
 use quorate::prelude::*;
-use quorate::{MemoryStore, StateStore as _, StoredState, Table};
 use tests::frames::hex;
 
 use super::{Shelf, block_on, in_actor, open, record};

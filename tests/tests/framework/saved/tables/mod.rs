@@ -14,8 +14,8 @@ mod versions;
 
 use std::pin::Pin;
 
+use quorate::durable::{ReadError, StateStore, StoredState, Table};
 use quorate::prelude::*;
-use quorate::{ReadError, StateStore, StoredState, Table};
 
 const BOOKS: Table<u64, Vec<u8>> = Table::new("books");
 

@@ -2,8 +2,8 @@
 
 use std::time::SystemTime;
 
+use quorate::durable::{FileStore, MemoryStore, StateStore};
 use quorate::prelude::*;
-use quorate::{FileStore, MemoryStore, StateStore};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::advance;
 

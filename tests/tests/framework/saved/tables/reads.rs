@@ -7,7 +7,8 @@ use std::ops::{Bound, RangeBounds as _};
 use proptest::collection::{btree_set, vec};
 use proptest::prelude::{ProptestConfig, Strategy, any, proptest};
 use proptest::sample::select;
-use quorate::{HandlerError, MemoryStore, ReadError, StateStore as _, Table, TableKey};
+use quorate::HandlerError;
+use quorate::durable::{MemoryStore, ReadError, StateStore as _, Table, TableKey};
 use tests::scripted_store::ScriptedStore;
 
 use super::{block_on, fill, in_actor, open, record};

@@ -1,8 +1,8 @@
 //! The types of a table may change as that of a state may.
 
+use quorate::durable::{MemoryStore, ReadError, Table};
 use quorate::prelude::*;
 use quorate::testing::SchemaCheck;
-use quorate::{MemoryStore, ReadError, Table};
 
 use super::{Scripted, fill, in_actor};
 

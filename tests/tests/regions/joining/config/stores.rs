@@ -1,7 +1,6 @@
 //! The settings that have no field, such as the section `[postgres]` and the key `store`.
 
-use quorate_regions::config::StoreKind;
-use quorate_regions::{Cluster, Config, JoinError};
+use quorate_regions::config::sections::StoreKind;
 
 use super::{problems_with, with_env};
 

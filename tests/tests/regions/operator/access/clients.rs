@@ -1,11 +1,12 @@
 //! A client calls the actors of its names, and gains nothing more through refs or tokens.
 
-use quorate::MemoryStore;
+use quorate::durable::MemoryStore;
 use quorate::host::RefName;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, Peer};
 use quorate::testing::TestLease;
-use quorate_regions::{ClusterSupervisor, ForgetError, ReadError, StartChildError, StopChildError};
+use quorate_regions::keyed::{ForgetError, ReadError};
+use quorate_regions::{ClusterSupervisor, StartChildError, StopChildError};
 
 use super::{JOBS, LOBBY, PURSES, Purse, Site, VAULT, is_denied};
 
@@ -164,7 +165,7 @@ async fn a_ref_in_the_reply_of_a_client_is_checked_too() {
             .await
             .expect("it starts");
         // The node knows the address only, and the name of the type.
-        let address = quorate::remote::ActorAddress::of(&own).expect("it is local");
+        let address = quorate::host::ActorAddress::of(&own).expect("it is local");
         let own = address.into_ref(&System::new("elsewhere"));
         let lobby = peer.lookup(LOBBY).await.expect("it runs");
         assert_eq!(

@@ -2,8 +2,9 @@
 
 use quorate::remote::{ConnectOptions, ListenOptions, Listener, Peer, Tls};
 use quorate::{NodeId, System};
+use quorate_regions::Cluster;
 use quorate_regions::cli::Exit;
-use quorate_regions::{Cluster, JoinError};
+use quorate_regions::joining::JoinError;
 use tests::authority::Authority;
 use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;

@@ -4,11 +4,12 @@ use std::fs::{Permissions, set_permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use quorate::FileStore;
+use quorate::durable::FileStore;
 use quorate::prelude::*;
 use quorate_regions::cli::Exit;
+use quorate_regions::joining::JoinError;
 use quorate_regions::testing::TestCluster;
-use quorate_regions::{Cluster, Config, JoinError};
+use quorate_regions::{Cluster, Config};
 use tests::authority::Authority;
 use tests::simulate;
 use tests::three_regions::until;

@@ -1,6 +1,6 @@
 //! The actor of these tests, which sends numbers and saves those that it receives.
 
-use quorate::Table;
+use quorate::durable::Table;
 use quorate::testing::Log;
 use quorate_regions::prelude::*;
 use tests::three_regions::until;

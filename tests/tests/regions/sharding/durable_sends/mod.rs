@@ -29,7 +29,7 @@ struct World {
 
 /// Registers the accounts. Some keys have a spec of their own.
 fn program(probe: &Probe) -> impl Fn(ClusterBuilder) -> ClusterBuilder + use<> {
-    let (probe, store) = (probe.clone(), quorate::MemoryStore::default());
+    let (probe, store) = (probe.clone(), quorate::durable::MemoryStore::default());
     let spec = move |key: &str| {
         let spec = Account::spec(probe.clone());
         match key {

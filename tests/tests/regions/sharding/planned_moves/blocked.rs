@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
-use quorate::{CallError, Error, Shutdown};
+use quorate::lifecycle::Shutdown;
+use quorate::{CallError, Error};
+use quorate_regions::ClusterBuilder;
+use quorate_regions::keyed::ForgetError;
+use quorate_regions::operating::{HandOffError, HandOffTarget};
 use quorate_regions::testing::TestCluster;
-use quorate_regions::{ClusterBuilder, ForgetError, HandOffError, HandOffTarget};
 use tests::three_regions::until;
 use tests::{PATIENCE, simulate};
 

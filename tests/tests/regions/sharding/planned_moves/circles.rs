@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate::{MemoryStore, Shutdown};
+use quorate::durable::MemoryStore;
+use quorate::lifecycle::Shutdown;
 use tests::{PATIENCE, simulate};
 use tokio::task::JoinSet;
 

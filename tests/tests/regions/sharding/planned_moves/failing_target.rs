@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use quorate_regions::HandOffTarget;
 use quorate_regions::config::ConfigBuilder;
+use quorate_regions::operating::HandOffTarget;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 use tests::simulate;
