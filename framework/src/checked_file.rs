@@ -44,7 +44,7 @@ struct Shared {
 
 /// The cause of an [`io::Error`] of the kind `InvalidData`: a page could not be read, or has a
 /// wrong checksum.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub struct DamagedPage {
     offset: u64,
     /// The error of the read; `None` if the read succeeded but returned the wrong bytes.
@@ -193,8 +193,6 @@ impl fmt::Display for DamagedPage {
         }
     }
 }
-
-impl std::error::Error for DamagedPage {}
 
 /// The storage as redb sees it.
 #[derive(Debug)]

@@ -1,6 +1,5 @@
 //! [`Error`], into which any error of this crate converts.
 
-use std::fmt;
 use std::sync::Arc;
 
 use crate::actor::context::TooManyTasks;
@@ -8,120 +7,60 @@ use crate::actor::durable::{InvalidPosition, ReadError};
 use crate::actor::request::{CallError, CastError, HandlerError};
 use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
-use crate::runtime::private_text::{PrivateText, format_error, quotes_panic};
+use crate::runtime::private_text::{PrivateText, TextKind, format_error};
 use crate::storage::SaveError;
 use crate::subscription::SubscriptionError;
 use crate::supervision::UncleanExit;
 use crate::supervision::pool::PoolError;
+use crate::upgrade::quotes_panic;
 
 /// Any error of this crate, for programs that only pass it on with `?`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// An actor was not started.
-    Start(StartError),
+    #[error("{0}")]
+    Start(#[from] StartError),
     /// A call has failed, and so has no reply.
-    Call(CallError),
+    #[error("{0}")]
+    Call(#[from] CallError),
     /// No worker of a pool was available.
-    Pool(PoolError),
+    #[error("{0}")]
+    Pool(#[from] PoolError),
     /// A cast was not sent. The text is that of its [`CastError`].
+    #[error("{0}")]
     Cast(Arc<str>),
     /// A listener, a session or a lookup failed. The text is that of the error in
     /// [`remote`](crate::remote).
+    #[error("{}", PrivateText(.0))]
     Remote(Arc<str>),
     /// The system was shut down, but the handlers of these actors do not yield and still run.
+    #[error("the system was shut down, but some handlers do not yield and still run:{}", listed(.0))]
     Stuck(Vec<UncleanExit>),
     /// A handler asked to wait for the shutdown of its own system, and so would have waited for
     /// itself. The shutdown has begun, and ends after the handler has returned.
+    #[error(
+        "the shutdown has begun, but a handler cannot wait for the end of its own system: \
+                 return from the handler, and wait for the shutdown in `main`"
+    )]
     SelfWait,
     /// An entry of a table was not read.
-    Read(ReadError),
+    #[error("{0}")]
+    Read(#[from] ReadError),
     /// A stream was cut off.
-    Stream(StreamError),
+    #[error("{0}")]
+    Stream(#[from] StreamError),
     /// A subscription has ended.
-    Subscription(SubscriptionError),
+    #[error("{0}")]
+    Subscription(#[from] SubscriptionError),
     /// A task, a pipe or an attachment was not started.
+    #[error("{}", TooManyTasks)]
     TooManyTasks,
 }
 
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Start(error) => error.fmt(f),
-            Self::Call(error) => error.fmt(f),
-            Self::Pool(error) => error.fmt(f),
-            Self::Read(error) => error.fmt(f),
-            Self::Stream(error) => error.fmt(f),
-            Self::Subscription(error) => error.fmt(f),
-            Self::TooManyTasks => TooManyTasks.fmt(f),
-            Self::Cast(text) => f.write_str(text),
-            Self::Remote(text) => write!(f, "{}", PrivateText(text)),
-            Self::SelfWait => f.write_str(
-                "the shutdown has begun, but a handler cannot wait for the end of its own system: \
-                 return from the handler, and wait for the shutdown in `main`",
-            ),
-            Self::Stuck(actors) => {
-                f.write_str(
-                    "the system was shut down, but some handlers do not yield and still run:",
-                )?;
-                actors.iter().try_for_each(|actor| write!(f, " {actor};"))
-            }
-        }
-    }
-}
-
-impl std::error::Error for Error {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Start(error) => Some(error),
-            Self::Call(error) => Some(error),
-            Self::Pool(error) => Some(error),
-            Self::Read(error) => Some(error),
-            Self::Stream(error) => Some(error),
-            Self::Subscription(error) => Some(error),
-            Self::Cast(_)
-            | Self::Remote(_)
-            | Self::Stuck(_)
-            | Self::SelfWait
-            | Self::TooManyTasks => None,
-        }
-    }
-}
-
-impl From<StartError> for Error {
-    fn from(error: StartError) -> Self {
-        Self::Start(error)
-    }
-}
-
-impl From<CallError> for Error {
-    fn from(error: CallError) -> Self {
-        Self::Call(error)
-    }
-}
-
-impl From<PoolError> for Error {
-    fn from(error: PoolError) -> Self {
-        Self::Pool(error)
-    }
-}
-
-impl From<ReadError> for Error {
-    fn from(error: ReadError) -> Self {
-        Self::Read(error)
-    }
-}
-
-impl From<StreamError> for Error {
-    fn from(error: StreamError) -> Self {
-        Self::Stream(error)
-    }
-}
-
-impl From<SubscriptionError> for Error {
-    fn from(error: SubscriptionError) -> Self {
-        Self::Subscription(error)
-    }
+fn listed(actors: &[UncleanExit]) -> String {
+    let named: Vec<_> = actors.iter().map(|it| format!(" {it};")).collect();
+    named.concat()
 }
 
 impl From<TooManyTasks> for Error {
@@ -151,9 +90,9 @@ from_remote!(BindError, ServeError, ConnectError, LookupError);
 impl<E: std::error::Error + 'static> From<E> for HandlerError {
     fn from(error: E) -> Self {
         let any: &dyn std::any::Any = &error;
-        let (text, is_private) = format_error(&error);
+        let (text, kind) = format_error(&error);
         let status = match (any.downcast_ref(), any.downcast_ref()) {
-            _ if quotes_panic(&text) => 500,
+            _ if kind == TextKind::Panic || quotes_panic(&text) => 500,
             (Some(CallError::KeyTooLong), _) => 400,
             (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
             (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)
@@ -168,9 +107,10 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
                 _ => 503,
             },
         };
-        if is_private {
-            return Self::private(status, &text);
+        match kind {
+            TextKind::Plain => Self::new(status, text),
+            TextKind::Busy => Self::busy(status, &text),
+            TextKind::Private | TextKind::Panic => Self::private(status, &text),
         }
-        Self::new(status, text)
     }
 }

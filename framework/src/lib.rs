@@ -231,6 +231,7 @@ mod system;
 pub mod testing;
 pub mod trace;
 #[cfg(feature = "test-util")]
+mod upgrade;
 mod world;
 
 pub use quorate_macros::{actor, message, supervisor};

@@ -211,8 +211,8 @@ impl System {
     ///
     /// These are spawned actors and supervisors with more than 3 restarts in 5 s, and supervisors
     /// that exceed their own limit and are not permanent. The system runs on without them: spawn
-    /// them again, or end the process. Actors with a [`Lease`](crate::durable::Lease) are left out, as the
-    /// holder of the lease starts them again.
+    /// them again, or end the process. Actors with a [`Lease`](crate::durable::Lease) are left out,
+    /// as the holder of the lease starts them again.
     ///
     /// ```no_run
     /// # async fn serve(system: quorate::System) {

@@ -108,26 +108,20 @@
 //!
 //! # Layers
 //!
-//! Each module uses only those above it in this table.
+//! The protocols of leases, records, formation and placement are in the crate `quorate-protocol`.
+//! Each module of this crate uses only those above it in this table.
 //!
 //! ```text
-//! id           names and numbers that all modules share
-//! mutations    the list of deliberate faults, which only the tests of the repository switch on
-//! format       the version in front of every value on disk and between nodes
-//! backoff      pauses that double up to a maximum                                     pure
-//! lease        the lease protocol: how a lease is granted, won and kept               pure
-//! records      the record protocol: how the regions store a record for each key       pure
+//! upgrade      the rules for nodes of other releases
 //! config       regions.toml and the environment; reports all mistakes at once
 //! discovery    addresses of a region's nodes, from DNS or from a list
 //! os           clocks, random numbers, threads
 //! access       the roles of people and programs that are no nodes; the audit log
-//! formation    how a region's voters, and then the regions, become one cluster        pure
 //! replica      a region's replicated state: openraft on redb
-//! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
 //! certificates this node's certificates, and the check of the names in other nodes' certificates
 //! cluster_time the cluster's time of day, from the wall clocks of a majority
-//! controller   the life cycle of this node's region, from formation to removal        pure
+//! controller   drives the life cycle of this node's region, from formation to removal
 //! report       status, problems, history, and what a loss would stop                  pure
 //! journal      the newest saves of this node, for an archive
 //! hosting      runs one actor under one lease
@@ -148,10 +142,9 @@
 //! ```
 //!
 //! *Pure* modules are state machines: they take the time and messages, and return commands. The
-//! other modules carry the commands out, as do the `driver/` folders within `controller` and
-//! `singleton`. Some modules are public but hidden from this documentation, so that programs for
-//! version 0.1 still compile. The modules [`fencing`], [`joining`], [`keyed`], [`operating`] and
-//! [`serving`] only introduce and re-export items of these layers.
+//! other modules carry the commands out, as does the folder `singleton/driver`. The modules
+//! [`fencing`], [`joining`], [`keyed`], [`operating`] and [`serving`] only introduce and export
+//! items of these layers.
 //!
 //! The manual follows [one lease][way] through these modules. Comments cite the rules of the
 //! [lease protocol][leases] as `L1`, and those of the [record protocol][records] as `K1`.
@@ -164,7 +157,7 @@
 //!
 //! Each one is checked by a test in `tests/tests/tidy.rs`.
 //!
-//! - `lease` uses no module but `id` and `mutations`: no store, no network, no actor.
+//! - Only the folders `upgrade` know of other formats and releases.
 //! - Pure modules take `now` and return commands. They read no clock, random source or socket.
 //! - No lease depends on a wall clock. A node reads it only for reminders and lifetimes.
 //! - Every queue has a bound, and there is no unsafe code.
@@ -221,6 +214,7 @@ mod singleton;
 mod terminal;
 #[cfg(feature = "test-util")]
 pub mod testing;
+mod upgrade;
 #[cfg(feature = "workflows")]
 mod workflow;
 #[cfg(feature = "workflows")]

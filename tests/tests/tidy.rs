@@ -8,6 +8,8 @@
 mod checks;
 #[path = "tidy/layers.rs"]
 mod layers;
+#[path = "tidy/past.rs"]
+mod past;
 #[path = "tidy/rules.rs"]
 mod rules;
 #[path = "tidy/seams.rs"]
@@ -45,24 +47,19 @@ const PURE: &[&str] = &[
     "framework/src/remote/streams/window",
     "framework/src/message/schema",
     "framework/src/message/shape",
+    "regions/protocol/src",
     "regions/src/access/revocations",
     "regions/src/admin/scope_plan",
-    "regions/src/backoff",
     "regions/src/backup/client/selection",
     "regions/src/config/check",
     "regions/src/config/schema",
     "regions/src/config/values",
-    "regions/src/controller",
     "regions/src/discovery/cache",
     "regions/src/cluster_time/review",
     "regions/src/cluster_time/table",
-    "regions/src/formation",
     "regions/src/groups/table",
     "regions/src/sharding/keyed/schedule",
     "regions/src/persistence/migration/marker",
-    "regions/src/lease",
-    "regions/src/placement",
-    "regions/src/records",
     "regions/src/report",
     "regions/src/singleton",
 ];
@@ -97,7 +94,6 @@ fn the_framework_never_mentions_a_region() {
 fn what_decides_reads_no_clock_and_does_nothing() {
     let rule: Rule = |source| {
         let is_pure = PURE.iter().any(|place| source.is_in(place))
-            && !source.is_in("regions/src/controller/driver")
             && !source.is_in("regions/src/singleton/driver")
             && source.is_published_code();
         let acts = [
@@ -126,11 +122,11 @@ fn what_decides_reads_no_clock_and_does_nothing() {
         rule,
         &[
             (
-                "regions/src/lease/holder/x.rs",
+                "regions/protocol/src/lease/holder/x.rs",
                 "let now = now;\nlet now = Instant::now();",
             ),
             (
-                "regions/src/placement/rank.rs",
+                "regions/protocol/src/placement/rank.rs",
                 "let now = SystemTime::now();",
             ),
             (
@@ -146,7 +142,7 @@ fn what_decides_reads_no_clock_and_does_nothing() {
                 "async fn send() {}",
             ),
             (
-                "regions/src/formation/cluster.rs",
+                "regions/protocol/src/formation/cluster.rs",
                 "let id = random::u128();",
             ),
         ],
@@ -160,7 +156,7 @@ fn what_decides_reads_no_clock_and_does_nothing() {
             ),
             ("regions/src/os/clock.rs", "clock_gettime(clock)"),
             (
-                "regions/src/placement/campaign.rs",
+                "regions/protocol/src/placement/campaign.rs",
                 "#[cfg(test)]\nmod tests {\n    Instant::now();\n}",
             ),
         ],
@@ -318,7 +314,7 @@ fn unsafe_code_answers_its_contract() {
             ),
         ],
     );
-    for package in ["macros", "regions"] {
+    for package in ["macros", "regions", "regions/protocol"] {
         assert!(
             read(&format!("{package}/src/lib.rs")).contains("\n#![forbid(unsafe_code)]\n"),
             "{package}"
@@ -450,9 +446,14 @@ fn dependencies(manifest: &str) -> Vec<&str> {
     names
 }
 
-/// The dependencies that point back: macros <- framework <- regions <- the rest.
+/// The dependencies that point back: macros <- framework <- protocol <- regions <- the rest.
 fn back_arrows<'a>(package: &str, manifest: &'a str) -> Vec<&'a str> {
-    let order = ["quorate-macros", "quorate", "quorate-regions"];
+    let order = [
+        "quorate-macros",
+        "quorate",
+        "quorate-protocol",
+        "quorate-regions",
+    ];
     let below = PUBLISHED
         .iter()
         .position(|name| *name == package)
@@ -479,7 +480,7 @@ fn packages_depend_in_one_direction() {
     );
     assert_eq!(back_arrows("regions", &on("examples")), ["examples"]);
     assert_eq!(back_arrows("regions", &on("quorate")), [""; 0]);
-    for package in PACKAGES {
+    for package in PACKAGES.into_iter().chain(["regions/protocol"]) {
         let manifest = read(&format!("{package}/Cargo.toml"));
         assert!(!dependencies(&manifest).is_empty(), "{package}");
         assert_eq!(back_arrows(package, &manifest), [""; 0], "{package}");
@@ -489,7 +490,10 @@ fn packages_depend_in_one_direction() {
 #[test]
 fn no_library_or_program_is_a_benchmark() {
     // Else `cargo bench -- --save-baseline x` would hand criterion's arguments to them.
-    for package in PACKAGES.into_iter().chain(["tests/rigs"]) {
+    for package in PACKAGES
+        .into_iter()
+        .chain(["regions/protocol", "tests/rigs"])
+    {
         let folder = root().join(package);
         let mut targets = usize::from(folder.join("src/lib.rs").is_file())
             + usize::from(folder.join("src/main.rs").is_file());

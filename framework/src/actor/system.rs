@@ -214,8 +214,8 @@ impl System {
         self.0.refused_methods.lock().insert(method);
     }
 
-    /// Runs a function that [reads a saved state](crate::durable::StoredState::read). Refs in the state are
-    /// decoded for use in this system.
+    /// Runs a function that [reads a saved state](crate::durable::StoredState::read). Refs in the
+    /// state are decoded for use in this system.
     pub fn read_saved<T>(&self, read: impl FnOnce() -> T) -> T {
         Form::Saved.scope(|| self.clone().receive(read))
     }

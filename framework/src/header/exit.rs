@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::runtime::private_text::{PrivateText, note_private};
+use crate::runtime::private_text::{PrivateText, TextKind, note};
 
 /// Why an incarnation of an actor ended. Supervisors, monitors, links and callers get it.
 ///
@@ -92,7 +92,7 @@ impl fmt::Display for ExitReason {
             Self::ShutdownWith(why) => write!(f, "was shut down: {why}"),
             Self::Killed => f.write_str("was killed"),
             Self::Panic { message, location } => {
-                note_private();
+                note(TextKind::Panic);
                 write!(f, "panicked at {location}: {message}")
             }
             Self::Error(text) => write!(f, "failed: {}", PrivateText(text)),

@@ -44,65 +44,41 @@ pub enum Info {
 }
 
 /// Why two actors were not linked. Nothing has changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 #[non_exhaustive]
 pub enum LinkError {
     /// The other actor is on another node. Monitor it instead.
+    #[error("actors on different nodes cannot be linked: monitor the actor instead")]
     Remote,
     /// The other actor is a supervisor. Monitor it, or make this actor its child.
+    #[error("a supervisor cannot be linked: monitor it, or make this actor its child")]
     Supervisor,
     /// The lease of the calling actor has expired.
+    #[error("the actors were not linked: the lease of the calling actor has expired")]
     LeaseExpired,
 }
 
-impl fmt::Display for LinkError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Remote => "actors on different nodes cannot be linked: monitor the actor instead",
-            Self::Supervisor => {
-                "a supervisor cannot be linked: monitor it, or make this actor its child"
-            }
-            Self::LeaseExpired => {
-                "the actors were not linked: the lease of the calling actor has expired"
-            }
-        })
-    }
-}
-
-impl std::error::Error for LinkError {}
-
 /// Why [`ActorRef::exit`](crate::ActorRef::exit) has not sent an exit signal. Nothing has changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 #[non_exhaustive]
 pub enum ExitError {
     /// The actor's mailbox is full.
+    #[error("the exit signal was not sent: the actor's mailbox is full")]
     Full,
     /// The actor is not running now. OTP drops such a signal without an error.
+    #[error("the exit signal was not sent: the actor is not running")]
     Gone,
     /// The actor is on another node.
+    #[error("the exit signal was not sent: the actor is on another node")]
     Remote,
     /// The actor is a supervisor. [`System::terminate`](crate::System::terminate) ends it with all
     /// its children.
+    #[error("the exit signal was not sent: `System::terminate` ends a supervisor")]
     Supervisor,
     /// The lease of the calling actor has expired.
+    #[error("the exit signal was not sent: the sender's lease has expired")]
     LeaseExpired,
 }
-
-impl fmt::Display for ExitError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Full => "the exit signal was not sent: the actor's mailbox is full",
-            Self::Gone => "the exit signal was not sent: the actor is not running",
-            Self::Remote => "the exit signal was not sent: the actor is on another node",
-            Self::Supervisor => {
-                "the exit signal was not sent: `System::terminate` ends a supervisor"
-            }
-            Self::LeaseExpired => "the exit signal was not sent: the sender's lease has expired",
-        })
-    }
-}
-
-impl std::error::Error for ExitError {}
 
 /// The number of a link, unique in this process. Both sides record the link under it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -106,7 +106,8 @@ pub struct Policy {
     pub restart: Restart,
     /// How the supervisor stops the actor.
     pub shutdown: Shutdown,
-    /// The greatest number of waiting messages, from 1 to [`MAILBOX_MAX`](crate::sending::MAILBOX_MAX).
+    /// The greatest number of waiting messages, from 1 to
+    /// [`MAILBOX_MAX`](crate::sending::MAILBOX_MAX).
     pub mailbox: usize,
     /// The wait before a restart. The default is none, as in OTP.
     pub backoff: Option<Backoff>,

@@ -12,8 +12,8 @@
 //!
 //! # The framework promises
 //!
-//! - An actor with a [`Lease`](crate::durable::Lease) begins no handler, and sends no message or reply, once
-//!   that lease has run out.
+//! - An actor with a [`Lease`](crate::durable::Lease) begins no handler, and sends no message or
+//!   reply, once that lease has run out.
 //! - Only one incarnation at a time uses the store of a spec. Its saves begin in the order in which
 //!   it makes them, and the record is loaded again after a save has failed.
 //! - A record is one value. Each write has the state, the reminders, the receipts of handled
@@ -27,8 +27,8 @@
 //!
 //! - A lease ends before the next holder of its name can begin, and its epoch is higher than all
 //!   earlier ones.
-//! - The host's stores keep the rules of [`StateStore`](crate::durable::StateStore) and [`RowStore`], and
-//!   refuse the writes of an older epoch.
+//! - The host's stores keep the rules of [`StateStore`](crate::durable::StateStore) and
+//!   [`RowStore`], and refuse the writes of an older epoch.
 //! - The host changes a record without its actor only while no incarnation and no courier uses the
 //!   store. It does so through the functions here, and never reads the packed bytes itself.
 //! - The host deletes the rows of a space only when the saved record cannot name that space any
@@ -87,7 +87,6 @@ pub use crate::actor::durable::{StateView, read_state};
 pub use crate::actor::refs::held_casts::CastLimits;
 pub use crate::actor::refs::redirect::EarlyRedirector;
 pub use crate::actor::start::watch::StartWatch;
-pub use crate::actor::turn::LAST_WRITE_FAILED;
 pub use crate::header::confined::{hide_keys_of, hides_keys_of};
 pub use crate::header::ref_name::RefName;
 pub use crate::lease::freeze::Freeze;
@@ -120,9 +119,7 @@ pub use crate::actor::durable::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
 // Steps of workflows, whose types their actor does not know.
-pub use self::steps::{
-    SavedTrace, allow_calls, convert_any, read_any, without_requests, workflow_types,
-};
+pub use self::steps::{SavedTrace, convert_any, read_any, without_requests, workflow_types};
 pub use crate::actor::durable::autosave::Autosaved;
 pub use crate::actor::durable::{EncodedMessage, UnsavedEffect};
 pub use crate::storage::{AnyAnswer, AnyValue};
@@ -175,7 +172,10 @@ pub use crate::remote::transport::peer_check::SessionTerms;
 pub use crate::storage::{ClockFuture, WallClock};
 
 // The texts of errors.
+#[cfg(feature = "tls")]
+pub use crate::remote::transport::tls::crypto_provider;
 pub use crate::runtime::private_text::PrivateText;
+pub use crate::runtime::text::without_bom;
 
 // Deliberate faults.
 #[cfg(feature = "mutations")]

@@ -3,13 +3,11 @@
 
 use tracing::Span;
 
-use crate::actor::Actor;
-use crate::actor::context::Context;
 use crate::actor::system::System;
 use crate::actor::turn::sends;
 use crate::message::schema::{Schema, Subject};
 use crate::message::{Body, Storable};
-use crate::storage::{AnyValue, StoredTypes, Storing};
+use crate::storage::{AnyValue, StoredTypes};
 use crate::trace::{self, TraceParent};
 
 /// The place of a span in its trace, in a form that an actor can save.
@@ -74,13 +72,6 @@ pub fn convert_any(
     let types = || workflow_types(part, schema).in_system(system);
     let body = value.convert(&schema.own().text, &types);
     body.map_err(|it| it.to_string())
-}
-
-/// See [`RowStore::allow_calls`](super::RowStore::allow_calls).
-pub fn allow_calls<A: Actor>(cx: &Context<A>) -> Storing<()> {
-    let ready = || Box::pin(std::future::ready(Ok(()))) as _;
-    cx.durable_ref()
-        .map_or_else(ready, |it| it.record().allow_calls())
 }
 
 /// Runs `code` on behalf of the present actor, and forbids it to send messages: each call or cast

@@ -1,10 +1,10 @@
 //! Fencing tokens: they say under which lease a message or a reply was sent.
 //!
-//! Each request and each reply of an actor with a [`Lease`](crate::durable::Lease) carries the token of that
-//! lease: the singleton and its epoch. A system remembers the highest epoch of each singleton that
-//! it has heard from. It rejects anything that comes with a lower epoch: the message is not
-//! handled, and the reply does not reach its caller. Epochs of different singletons are never
-//! compared.
+//! Each request and each reply of an actor with a [`Lease`](crate::durable::Lease) carries the
+//! token of that lease: the singleton and its epoch. A system remembers the highest epoch of each
+//! singleton that it has heard from. It rejects anything that comes with a lower epoch: the message
+//! is not handled, and the reply does not reach its caller. Epochs of different singletons are
+//! never compared.
 //!
 //! The table lives in memory. A receiver whose state outlives its process must store the highest
 //! epoch beside that state.

@@ -156,7 +156,7 @@ impl Body {
 }
 
 /// The error for bytes that are not a valid archive of the expected type.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub struct DecodeError(pub(crate) Error);
 
 impl fmt::Display for DecodeError {
@@ -170,13 +170,12 @@ impl fmt::Display for DecodeError {
     }
 }
 
-impl std::error::Error for DecodeError {}
-
 /// A value was not archived: its archive is longer than the buffer allows, or a hand-written rkyv
 /// impl failed.
 ///
 /// Keeps the text of the failure in release builds too, which [`rkyv::rancor::Error`] does not.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{}", .0)]
 pub struct EncodeError(BoxedError);
 
 impl EncodeError {
@@ -200,16 +199,9 @@ impl From<TooLong> for EncodeError {
     }
 }
 
-impl fmt::Display for EncodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-impl std::error::Error for EncodeError {}
-
 /// The error for an archive that exceeds its limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the archive has {} bytes or more; at most {} are allowed", .length, .length_max)]
 pub(crate) struct TooLong {
     /// The length in bytes up to the end of the write that failed. The whole archive is at least as
     /// long.
@@ -217,15 +209,3 @@ pub(crate) struct TooLong {
     /// The bound in bytes.
     pub(crate) length_max: usize,
 }
-
-impl fmt::Display for TooLong {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "the archive has {} bytes or more; at most {} are allowed",
-            self.length, self.length_max
-        )
-    }
-}
-
-impl std::error::Error for TooLong {}

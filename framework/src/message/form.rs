@@ -14,8 +14,6 @@ thread_local! {
 pub(crate) enum Form {
     /// For a message to a peer: a ref has its name, its address, or both.
     Message,
-    /// The address only, for a peer that cannot decode refs with names (rule W40).
-    Address,
     /// For stored data: the name only. A ref that has no name is read back as a ref to an actor
     /// that is gone.
     Saved,

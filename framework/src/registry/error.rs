@@ -6,9 +6,11 @@ use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 
 /// An error of `register`. The registry is unchanged, and the error contains the key and the value.
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum RegisterError<A: Actor, K, V> {
     /// A running actor has this unique key already. It may be the actor that called.
+    #[error("{by:?} has registered this unique key already")]
     AlreadyRegistered {
         /// The owner of the key: a ref to its present incarnation only.
         by: ActorRef<A>,
@@ -18,25 +20,13 @@ pub enum RegisterError<A: Actor, K, V> {
         value: V,
     },
     /// The lease of the calling actor has expired, so it can register nothing any more.
+    #[error("the lease of the actor has expired: it can register nothing")]
     LeaseExpired {
         /// The key.
         key: K,
         /// The value that was not registered.
         value: V,
     },
-}
-
-impl<A: Actor, K, V> fmt::Display for RegisterError<A, K, V> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::AlreadyRegistered { by, .. } => {
-                write!(f, "{by:?} has registered this unique key already")
-            }
-            Self::LeaseExpired { .. } => {
-                f.write_str("the lease of the actor has expired: it can register nothing")
-            }
-        }
-    }
 }
 
 impl<A: Actor, K, V> fmt::Debug for RegisterError<A, K, V> {
@@ -51,25 +41,14 @@ impl<A: Actor, K, V> fmt::Debug for RegisterError<A, K, V> {
     }
 }
 
-impl<A: Actor, K, V> std::error::Error for RegisterError<A, K, V> {}
-
 /// An error of `update_value`. The value is unchanged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum UpdateError {
     /// The calling actor does not own the key.
+    #[error("the actor does not own the key: only its owner can update the value")]
     NotOwner,
     /// The lease of the calling actor has expired.
+    #[error("the lease of the actor has expired: it can update nothing")]
     LeaseExpired,
 }
-
-impl fmt::Display for UpdateError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::NotOwner => "the actor does not own the key: only its owner can update the value",
-            Self::LeaseExpired => "the lease of the actor has expired: it can update nothing",
-        })
-    }
-}
-
-impl std::error::Error for UpdateError {}

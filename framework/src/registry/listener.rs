@@ -36,7 +36,8 @@ pub enum RegistryEvent<A: Actor, K, V> {
         actor: ActorRef<A>,
     },
     /// This many events were dropped at this point, because [`LISTENER_MAX`] events were already
-    /// waiting. Read the present registrations with [`Registry::select`](crate::registry::Registry::select).
+    /// waiting. Read the present registrations with
+    /// [`Registry::select`](crate::registry::Registry::select).
     Missed(u64),
 }
 

@@ -3,7 +3,6 @@
 //! A node may have several addresses. All of them are tried, each a little later than the one
 //! before it, and the first that answers is used.
 
-use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::LazyLock;
@@ -15,7 +14,7 @@ use tokio::task::JoinSet;
 use super::Tls;
 use super::driver::session_link::SessionLink;
 use super::frame::{FrameError, Kind};
-use super::handshake::{self, Features, Hello, HelloError};
+use super::handshake::{self, Hello, HelloError};
 use super::peer::Peer;
 use super::session::Heartbeat;
 use super::transport::peer_check::SessionTerms;
@@ -25,7 +24,7 @@ use super::{PeerCheck, driver};
 use crate::actor::system::System;
 use crate::id::NodeId;
 use crate::runtime::erased::erased;
-use crate::runtime::private_text::note_private;
+use crate::runtime::private_text::PrivateText;
 
 /// The delay between the connection attempts to two consecutive addresses of a node.
 const NEXT_ADDR_DELAY: Duration = Duration::from_millis(250);
@@ -105,10 +104,11 @@ impl ConnectOptions {
 }
 
 /// No session was opened. Connecting again may succeed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConnectError {
     /// The connection could not be made, or failed during the handshake.
+    #[error("cannot connect to {}: {source}", PrivateText(.addr))]
     Io {
         /// The address.
         addr: SocketAddr,
@@ -116,24 +116,30 @@ pub enum ConnectError {
         source: io::Error,
     },
     /// One of the two ends does not accept the other's certificate.
+    #[error("{}: {reason}", PrivateText(.addr))]
     Untrusted {
         /// The address.
         addr: SocketAddr,
         /// The reason, in words.
         reason: String,
+        /// Whether one end does not know the authority that has issued the other's certificate.
+        is_unknown_issuer: bool,
     },
     /// Connecting and the handshake took longer than [`ConnectOptions::timeout`].
+    #[error("{} did not answer in time", PrivateText(.addr))]
     Timeout {
         /// The address.
         addr: SocketAddr,
     },
     /// The other end closed the connection without an answer. Its listener is closing, or too many
     /// silent connections came at the same time.
+    #[error("{} closed the connection without an answer", PrivateText(.addr))]
     Closed {
         /// The address.
         addr: SocketAddr,
     },
     /// The answer does not follow this protocol.
+    #[error("{}: {source}", PrivateText(.addr))]
     Garbage {
         /// The address.
         addr: SocketAddr,
@@ -141,6 +147,7 @@ pub enum ConnectError {
         source: FrameError,
     },
     /// One of the two ends refused the other.
+    #[error("{}: {source}", PrivateText(.addr))]
     Refused {
         /// The address.
         addr: SocketAddr,
@@ -148,47 +155,22 @@ pub enum ConnectError {
         source: HelloError,
     },
     /// The node has no address.
+    #[error("the node has no address")]
     NoAddress,
     /// This end's system has shut down.
+    #[error("the system has shut down")]
     Shutdown,
 }
 
 impl ConnectError {
     fn from_io(addr: SocketAddr, source: io::Error) -> Self {
         match untrusted_reason(&source) {
-            Some(reason) => Self::Untrusted { addr, reason },
+            Some((reason, is_unknown_issuer)) => Self::Untrusted {
+                addr,
+                reason,
+                is_unknown_issuer,
+            },
             None => Self::Io { addr, source },
-        }
-    }
-}
-
-impl fmt::Display for ConnectError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        note_private();
-        match self {
-            Self::Io { addr, source } => write!(f, "cannot connect to {addr}: {source}"),
-            Self::Untrusted { addr, reason } => write!(f, "{addr}: {reason}"),
-            Self::Timeout { addr } => write!(f, "{addr} did not answer in time"),
-            Self::Closed { addr } => write!(f, "{addr} closed the connection without an answer"),
-            Self::Garbage { addr, source } => write!(f, "{addr}: {source}"),
-            Self::Refused { addr, source } => write!(f, "{addr}: {source}"),
-            Self::NoAddress => f.write_str("the node has no address"),
-            Self::Shutdown => f.write_str("the system has shut down"),
-        }
-    }
-}
-
-impl std::error::Error for ConnectError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Io { source, .. } => Some(source),
-            Self::Garbage { source, .. } => Some(source),
-            Self::Refused { source, .. } => Some(source),
-            Self::Untrusted { .. }
-            | Self::Timeout { .. }
-            | Self::Closed { .. }
-            | Self::NoAddress
-            | Self::Shutdown => None,
         }
     }
 }
@@ -228,10 +210,9 @@ impl System {
                 addr,
                 node,
                 connection,
-                features,
                 terms,
             } = connect_first(&system, addrs, &options).await?;
-            let ready = std::future::ready(Ok((connection, features, terms)));
+            let ready = std::future::ready(Ok((connection, terms)));
             let session = driver::open(&system, node, options.heartbeat, ready, ());
             session.session().align_pings(*PINGS_FROM);
             let session = SessionLink::new(session);
@@ -247,7 +228,6 @@ pub(super) struct Connected {
     addr: SocketAddr,
     pub(super) node: NodeId,
     pub(super) connection: Connection,
-    pub(super) features: Features,
     pub(super) terms: SessionTerms,
 }
 
@@ -306,14 +286,10 @@ async fn connect(
     );
     let exchanged = exchange_hellos(addr, &ours, &options.tls);
     let exchanged = tokio::time::timeout(options.timeout, exchanged).await;
-    let (connection, theirs, features) =
-        exchanged.map_err(|_| ConnectError::Timeout { addr })??;
+    let (connection, theirs) = exchanged.map_err(|_| ConnectError::Timeout { addr })??;
     let info = connection.peer_info(&theirs, addr);
     let checked = options.peer_check.check(&info);
-    let terms = checked.map_err(|reason| ConnectError::Refused {
-        addr,
-        source: HelloError::Denied { reason },
-    })?;
+    let terms = checked.map_err(|source| ConnectError::Refused { addr, source })?;
     let node = NodeId {
         name: theirs.node.into(),
         incarnation: theirs.incarnation,
@@ -322,7 +298,6 @@ async fn connect(
         addr,
         node,
         connection,
-        features,
         terms,
     })
 }
@@ -332,15 +307,14 @@ async fn exchange_hellos(
     addr: SocketAddr,
     ours: &Hello,
     tls: &OptionalTls,
-) -> Result<(Connection, Hello, Features), ConnectError> {
+) -> Result<(Connection, Hello), ConnectError> {
     let io = |source| ConnectError::from_io(addr, source);
     let refused = |source| ConnectError::Refused { addr, source };
     let stream = Socket::connect(addr).await.map_err(io)?;
     let mut connection = Connection::connect(stream, tls).await.map_err(io)?;
-    let hello = handshake::with_features(ours.to_bytes());
     // A peer that rejects this end's certificate says so only after the TLS handshake. The write
     // may then fail, but the next read returns the reason, so the write's error is put aside.
-    let sent = tcp::send_hello(&mut connection, Kind::Hello, hello).await;
+    let sent = tcp::send_hello(&mut connection, Kind::Hello, ours.to_bytes()).await;
     let answer = match (tcp::read_hello(&mut connection).await, sent) {
         (Err(HelloIoError::Closed), Err(source)) => return Err(io(source)),
         (answer, _) => answer,
@@ -349,7 +323,7 @@ async fn exchange_hellos(
         Ok((Kind::HelloAck, body)) => {
             let (theirs, _version) = handshake::judge_ack(ours, &body).map_err(refused)?;
             connection.detach().map_err(io)?;
-            Ok((connection, theirs, Features::of(&body)))
+            Ok((connection, theirs))
         }
         Ok((Kind::HelloRefused, body)) => Err(refused(handshake::read_refusal(ours, &body))),
         Ok(_) | Err(HelloIoError::Unexpected(_)) => Err(refused(HelloError::Malformed)),

@@ -39,7 +39,7 @@ use crate::id::NodeId;
 use crate::runtime::erased::erased;
 use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::runtime::private_text::note_private;
+use crate::runtime::private_text::PrivateText;
 
 /// The most connections that may be in their handshake at one time. When one more arrives, the
 /// oldest of them is closed.
@@ -130,15 +130,18 @@ impl ListenOptions {
 }
 
 /// A listener was not bound.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BindError {
     /// The address can be reached from other machines, and the listener has no certificates.
+    #[error("{} can be reached from other machines, so the listener needs certificates; give it some by \
+                 `ListenOptions::tls`, or listen on a loopback address (127.0.0.1 or ::1)", PrivateText(.addr))]
     NotLoopback {
         /// The address.
         addr: SocketAddr,
     },
     /// The operating system refused.
+    #[error("cannot listen on {}: {source}", PrivateText(.addr))]
     Io {
         /// The address.
         addr: SocketAddr,
@@ -147,57 +150,20 @@ pub enum BindError {
     },
 }
 
-impl fmt::Display for BindError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        note_private();
-        match self {
-            Self::NotLoopback { addr } => write!(
-                f,
-                "{addr} can be reached from other machines, so the listener needs certificates; give it some by \
-                 `ListenOptions::tls`, or listen on a loopback address (127.0.0.1 or ::1)"
-            ),
-            Self::Io { addr, source } => write!(f, "cannot listen on {addr}: {source}"),
-        }
-    }
-}
-
-impl std::error::Error for BindError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::NotLoopback { .. } => None,
-            Self::Io { source, .. } => Some(source),
-        }
-    }
-}
-
 /// A system is not served.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServeError {
     /// Another system is served under this label.
+    #[error("another system is served as `{label}` already; choose another label")]
     LabelTaken {
         /// The label.
         label: String,
     },
     /// The label is longer than 255 bytes.
+    #[error("a system's label has at most {LABEL_BYTES_MAX} bytes")]
     LabelTooLong,
 }
-
-impl fmt::Display for ServeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::LabelTaken { label } => {
-                write!(
-                    f,
-                    "another system is served as `{label}` already; choose another label"
-                )
-            }
-            Self::LabelTooLong => write!(f, "a system's label has at most {LABEL_BYTES_MAX} bytes"),
-        }
-    }
-}
-
-impl std::error::Error for ServeError {}
 
 /// Accepts sessions for the systems that it serves. After a drop it accepts no more; open sessions
 /// go on.
@@ -366,15 +332,15 @@ async fn open_session(
 ) -> Result<(), HelloIoError> {
     let accepted = Connection::accept(stream, &shared.options.tls).await;
     let mut connection = accepted.map_err(HelloIoError::Io)?;
-    let (theirs, features) = match tcp::read_hello(&mut connection).await? {
-        (Kind::Hello, body) => (Hello::from_bytes(&body), handshake::Features::of(&body)),
+    let theirs = match tcp::read_hello(&mut connection).await? {
+        (Kind::Hello, body) => Hello::from_bytes(&body),
         (kind, _) => return Err(HelloIoError::Unexpected(kind)),
     };
     let node = theirs.as_ref().ok().map(|theirs| theirs.node.clone());
     let (ours, admitted) = shared.admit(theirs, &connection, from);
     match admitted {
         Ok(admitted) => {
-            let ack = handshake::with_features(handshake::ack(&ours, admitted.version));
+            let ack = handshake::ack(&ours, admitted.version);
             tcp::send_hello(&mut connection, Kind::HelloAck, ack)
                 .await
                 .map_err(HelloIoError::Io)?;
@@ -384,7 +350,7 @@ async fn open_session(
                 &admitted.system,
                 admitted.peer,
                 heartbeat,
-                std::future::ready(Ok((connection, features, admitted.terms))),
+                std::future::ready(Ok((connection, admitted.terms))),
                 Some(admitted.permit),
             );
             let session = SessionLink::new(session);
@@ -442,7 +408,7 @@ impl Shared {
             let version = handshake::judge(&ours, &theirs)?;
             let peer = connection.peer_info(&theirs, from);
             let checked = self.options.peer_check.check(&peer);
-            let terms = checked.map_err(|reason| HelloError::Denied { reason })?;
+            let terms = checked?;
             let system = system.ok_or(HelloError::NoSuchSystem {
                 system: theirs.system,
             })?;

@@ -239,10 +239,9 @@ async fn connect(system: System, finder: NodeFinder, node: NodeId) -> io::Result
         Ok(Connected {
             node: reached,
             connection,
-            features,
             terms,
             ..
-        }) if reached == node => Ok((connection, features, terms)),
+        }) if reached == node => Ok((connection, terms)),
         Ok(_) => failed("it was restarted, and its former actors are gone"),
         Err(error) => failed(&error.to_string()),
     }

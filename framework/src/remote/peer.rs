@@ -25,15 +25,17 @@ use crate::id::NodeId;
 pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A lookup returned no ref.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum LookupError {
     /// No actor of the peer's system has this name now.
+    #[error("the peer has no actor named `{name}`")]
     NotFound {
         /// The name.
         name: String,
     },
     /// The name belongs to an actor of another type.
+    #[error("`{name}` is a `{found}` there, not a `{wanted}`; use the same type in both programs")]
     OtherActor {
         /// The name.
         name: String,
@@ -43,50 +45,24 @@ pub enum LookupError {
         found: String,
     },
     /// The actor type is `#[actor(local)]`: its messages do not travel.
+    #[error("`{actor}` is `#[actor(local)]`: its messages do not travel")]
     Local {
         /// Its wire name.
         actor: &'static str,
     },
     /// The session has ended.
+    #[error("the session has ended; connect again")]
     NodeDown,
     /// 1,024 lookups wait for their answers in this session, the most that it allows.
+    #[error("{LOOKUPS_MAX} lookups of this session wait for their answers; try again later")]
     Overloaded,
     /// No answer within [`LOOKUP_TIMEOUT`].
+    #[error("the peer did not answer in time")]
     Timeout,
     /// The name is longer than 512 bytes.
+    #[error("a name has at most {NAME_BYTES_MAX} bytes")]
     NameTooLong,
 }
-
-impl fmt::Display for LookupError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotFound { name } => write!(f, "the peer has no actor named `{name}`"),
-            Self::OtherActor {
-                name,
-                wanted,
-                found,
-            } => {
-                write!(
-                    f,
-                    "`{name}` is a `{found}` there, not a `{wanted}`; use the same type in both programs"
-                )
-            }
-            Self::Local { actor } => write!(
-                f,
-                "`{actor}` is `#[actor(local)]`: its messages do not travel"
-            ),
-            Self::NodeDown => f.write_str("the session has ended; connect again"),
-            Self::Overloaded => write!(
-                f,
-                "{LOOKUPS_MAX} lookups of this session wait for their answers; try again later"
-            ),
-            Self::Timeout => f.write_str("the peer did not answer in time"),
-            Self::NameTooLong => write!(f, "a name has at most {NAME_BYTES_MAX} bytes"),
-        }
-    }
-}
-
-impl std::error::Error for LookupError {}
 
 /// A session to another node, opened by this one. A clone is the same session.
 ///

@@ -9,13 +9,10 @@
 
 use std::any::Any;
 use std::collections::HashMap;
-use std::fmt;
 use std::sync::Arc;
 
 use rkyv::rancor::{Fallible, Source};
 use rkyv::ser::Writer;
-use rkyv::string::{ArchivedString, StringResolver};
-use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Archive, Deserialize, Place, Serialize};
 
 use crate::actor::cell::ActorCell;
@@ -49,7 +46,6 @@ use crate::storage::{
 #[derive(Clone, Debug, PartialEq, Eq, Archive, Serialize, Deserialize)]
 #[rkyv(crate = rkyv)]
 pub struct ActorAddress {
-    #[rkyv(with = NodeField)]
     node: String,
     incarnation: u64,
     /// The actor's number on its node, see [`Endpoint::number`].
@@ -148,7 +144,7 @@ impl ActorAddress {
     fn write<A: Actor>(actor: &ActorRef<A>, form: Form) -> Option<Self> {
         let (named, at) = Named::of(ActorRef::raw(actor)).unzip();
         let mut address = match (form, at) {
-            (Form::Address, _) | (Form::Message, None) => return Self::of(actor),
+            (Form::Message, None) => return Self::of(actor),
             (Form::Message, Some(at)) => Self::of(&ActorRef::from_raw(at)).unwrap_or(Self::NONE),
             (Form::Saved | Form::Refused, _) => Self::NONE,
         };
@@ -327,40 +323,6 @@ impl RefName {
     }
 }
 
-/// Encodes the `node` field of an address, to which the actor's name may be appended. Leaves that
-/// name out for a peer that cannot decode names.
-struct NodeField;
-
-impl NodeField {
-    fn text(node: &str) -> &str {
-        match node.split_once(SEPARATOR) {
-            Some((own, _)) if Form::current() == Form::Address => own,
-            _ => node,
-        }
-    }
-}
-
-impl ArchiveWith<String> for NodeField {
-    type Archived = ArchivedString;
-    type Resolver = StringResolver;
-
-    fn resolve_with(node: &String, resolver: StringResolver, out: Place<ArchivedString>) {
-        ArchivedString::resolve_from_str(Self::text(node), resolver, out);
-    }
-}
-
-impl<S: Fallible<Error: Source> + Writer + ?Sized> SerializeWith<String, S> for NodeField {
-    fn serialize_with(node: &String, serializer: &mut S) -> Result<StringResolver, S::Error> {
-        ArchivedString::serialize_from_str(Self::text(node), serializer)
-    }
-}
-
-impl<D: Fallible + ?Sized> DeserializeWith<ArchivedString, String, D> for NodeField {
-    fn deserialize_with(node: &ArchivedString, _: &mut D) -> Result<String, D::Error> {
-        Ok(node.as_str().to_owned())
-    }
-}
-
 fn log_not_followed(named: &Named) {
     static LIMITER: LogLimiter = LogLimiter::new();
     if let Some(last_10s) = LIMITER.count() {
@@ -374,30 +336,19 @@ fn log_not_followed(named: &Named) {
 }
 
 /// The reason why a ref could not be sent or read.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, thiserror::Error)]
 enum RefError {
+    #[error("the location of a ref is not known, and the other node needs it")]
     NotLocated,
+    #[error("a ref leads to an actor of another type")]
     OtherActor,
+    #[error("a ref can be read only as a part of its message, or in `read_saved`")]
     NoReceiver,
+    #[error("an argument has an `ActorRef`; pass the key of that actor")]
     InReminder,
+    #[error("a ref leads to an actor that its sender may not call")]
     Denied,
 }
-
-impl fmt::Display for RefError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::NotLocated => "the location of a ref is not known, and the other node needs it",
-            Self::InReminder => "an argument has an `ActorRef`; pass the key of that actor",
-            Self::Denied => "a ref leads to an actor that its sender may not call",
-            Self::OtherActor => "a ref leads to an actor of another type",
-            Self::NoReceiver => {
-                "a ref can be read only as a part of its message, or in `read_saved`"
-            }
-        })
-    }
-}
-
-impl std::error::Error for RefError {}
 
 impl Message for ActorAddress {
     const SHAPE: u64 = shape::start("address");

@@ -32,3 +32,4 @@ pub(crate) mod private_text;
 pub(crate) mod scheduler;
 pub(crate) mod stopwatch;
 pub(crate) mod sync;
+pub(crate) mod text;

@@ -2,13 +2,24 @@
 //! service.
 //!
 //! A program may wrap our errors in its own, and so hide their types. Formatting a `PrivateText`
-//! therefore sets a thread-local flag, which [`format_error`] reads.
+//! therefore raises a thread-local level, which [`format_error`] reads.
 
 use std::cell::Cell;
 use std::fmt;
 
 thread_local! {
-    static IS_NOTED: Cell<bool> = const { Cell::new(false) };
+    static NOTED: Cell<TextKind> = const { Cell::new(TextKind::Plain) };
+}
+
+/// The kinds of texts. A text with parts of several kinds has the last of these.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TextKind {
+    Plain,
+    /// The text says that an overloaded node has refused a call.
+    Busy,
+    Private,
+    /// The text quotes a panic.
+    Panic,
 }
 
 /// A text that may contain a path, an address, or an error message of a database or of a failed
@@ -18,27 +29,30 @@ pub struct PrivateText<T>(pub T);
 
 impl<T: fmt::Display> fmt::Display for PrivateText<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        note_private();
+        note(TextKind::Private);
         self.0.fmt(f)
     }
 }
 
-/// Notes that the text which this thread is formatting is private.
-pub(crate) fn note_private() {
-    IS_NOTED.set(true);
+/// The text of `CallError::Busy`.
+pub(crate) struct BusyText;
+
+impl fmt::Display for BusyText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        note(TextKind::Busy);
+        f.write_str("the actor's node is overloaded, and has not handled the call; try again later")
+    }
 }
 
-/// Returns the text of an error, and whether a part of it is private.
-pub(crate) fn format_error(error: &dyn fmt::Display) -> (String, bool) {
-    let was_noted = IS_NOTED.replace(false);
-    let (text, is_private) = (error.to_string(), IS_NOTED.get());
-    IS_NOTED.set(was_noted || is_private);
-    (text, is_private)
+/// Notes that the text which this thread is formatting has a part of this kind.
+pub(crate) fn note(kind: TextKind) {
+    NOTED.set(NOTED.get().max(kind));
 }
 
-/// Returns whether a text quotes a panic. Only the text can show this, because panics are passed on
-/// as strings through starts, effects and saved replies.
-pub(crate) fn quotes_panic(text: &str) -> bool {
-    let place = text.split_once("panicked at ").map(|(_, place)| place);
-    place.is_some_and(|it| it.contains(".rs:"))
+/// Returns the text of an error, and its kind.
+pub(crate) fn format_error(error: &dyn fmt::Display) -> (String, TextKind) {
+    let outer = NOTED.replace(TextKind::Plain);
+    let (text, kind) = (error.to_string(), NOTED.get());
+    NOTED.set(outer.max(kind));
+    (text, kind)
 }

@@ -1,20 +1,24 @@
 //! [`SaveError`]: the reasons why a save fails.
 
-use std::fmt;
-
 use crate::runtime::private_text::PrivateText;
 
 /// Reason why a save has failed. It can be a reply, also to another node.
 #[quorate::message]
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SaveError {
     /// The store did not confirm the save in time, so the state may or may not have been saved.
+    #[error("nobody knows whether the state was saved")]
     InDoubt,
     /// The state, a value of a table, or the changes of one save exceed this number of bytes.
+    #[error(
+        "nothing was saved: the state, a value of a table, or the sum of the changes is larger than {0} bytes"
+    )]
     TooLarge(u64),
     /// The store is full.
+    #[error("the save has failed: the store is full")]
     Full,
     /// The store failed, for this reason.
+    #[error("the save has failed: {}", PrivateText(.0))]
     Failed(#[message(private)] String),
 }
 
@@ -31,21 +35,3 @@ impl SaveError {
         )
     }
 }
-
-impl fmt::Display for SaveError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::InDoubt => f.write_str("nobody knows whether the state was saved"),
-            Self::TooLarge(bytes_max) => {
-                write!(
-                    f,
-                    "nothing was saved: the state, a value of a table, or the sum of the changes is larger than {bytes_max} bytes"
-                )
-            }
-            Self::Full => f.write_str("the save has failed: the store is full"),
-            Self::Failed(why) => write!(f, "the save has failed: {}", PrivateText(why)),
-        }
-    }
-}
-
-impl std::error::Error for SaveError {}

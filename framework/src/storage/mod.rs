@@ -49,6 +49,7 @@ mod stores;
 mod tables;
 mod types;
 mod unattended;
+mod upgrade;
 
 pub use self::any_value::{AnyAnswer, AnyValue};
 pub use self::archive::{SpaceEntries, SplitRecord};
@@ -64,7 +65,7 @@ pub use self::open_record::REMINDERS_MAX;
 pub(crate) use self::open_record::{MakeCourier, OpenRecord};
 pub(crate) use self::outbox::{
     BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, EffectJob,
-    EffectOutcome, ItemBatch, Mark, Receivers, SUPERSEDED, SavedEffect, SendBatch, TOO_MANY_ITEMS,
+    EffectOutcome, ItemBatch, ItemRefusal, Mark, Receivers, SUPERSEDED, SavedEffect, SendBatch,
     UnsentMessage, saved_at,
 };
 pub use self::outbox::{

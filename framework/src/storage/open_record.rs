@@ -187,9 +187,6 @@ impl OpenRecord {
         let clock = needs_time.then(|| self.store.clock());
         let entries = (self.entries()).map(|it| (Arc::clone(it), self.store.bytes_max()));
         let needs_load = self.needs_load;
-        let is_call =
-            |it: &Change| matches!(it, Change::Entry(EntryChange::Send(it)) if it.is_call());
-        let calls = changes.iter().any(is_call).then(|| self.allow_calls());
         let first_appends = self.first_appends(&changes);
         async move {
             if needs_load {
@@ -197,9 +194,6 @@ impl OpenRecord {
             }
             if let Some(check) = first_appends {
                 check.await?;
-            }
-            if let Some(calls) = calls {
-                calls.await?;
             }
             let (mut now, mut adds_value) = (ClockReading::default(), false);
             if let Some(clock) = clock {
@@ -375,14 +369,8 @@ impl OpenRecord {
         self.extras().spaces.outbox().and(self.entries())
     }
 
-    /// See [`RowStore::allow_calls`](super::RowStore::allow_calls).
-    pub(crate) fn allow_calls(&self) -> Storing<()> {
-        let ready = || Box::pin(std::future::ready(Ok(()))) as _;
-        self.store.rows().map_or_else(ready, |it| it.allow_calls())
-    }
-
     pub(super) fn may_get_rows(&self) -> bool {
-        self.store.rows().is_some_and(|it| it.is_ready())
+        self.store.rows().is_some()
     }
 
     /// Returns the reminder whose attempt comes first.

@@ -18,8 +18,8 @@ use super::clock::{ClockReading, millis};
 use super::entries::EntryChange;
 use super::record::{KeyReceipt, PackedInput, RECEIPT_LIFETIME, RECEIPTS_MAX};
 use super::{
-    AttemptAnswer, Change, DurableAttempt, ItemBatch, Mark, OpenRecord, ReceivedCall, RowKey,
-    SUPERSEDED, SaveError, StoredState,
+    AttemptAnswer, Change, DurableAttempt, ItemBatch, ItemRefusal, Mark, OpenRecord, ReceivedCall,
+    RowKey, SUPERSEDED, SaveError, StoredState,
 };
 use crate::header::Header;
 use crate::message::Body;
@@ -298,9 +298,12 @@ fn admit_items(
     now: ClockReading,
     batch: &ItemBatch,
 ) -> Result<Receipt, AttemptAnswer> {
-    let refused = |why: &str| AttemptAnswer::NotSaved(SaveError::Failed(why.to_owned()));
+    let refused = |why| match why {
+        ItemRefusal::Superseded => AttemptAnswer::NotSaved(SaveError::Failed(SUPERSEDED.into())),
+        ItemRefusal::NoRoom => AttemptAnswer::TooManyKeys,
+    };
     let entries = record.sending().filter(|_| !record.is_held());
-    let entries = entries.ok_or_else(|| refused(SUPERSEDED))?;
+    let entries = entries.ok_or_else(|| refused(ItemRefusal::Superseded))?;
     // If the state that saved the effect has been deleted, the effect's items are dropped, just as
     // its answer is (F7).
     let is_wanted = record.extras().effects.wants(batch.effect.number);

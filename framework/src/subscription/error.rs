@@ -4,13 +4,13 @@ use std::fmt;
 
 use crate::actor::durable::{NoEvents, Position, ReadError};
 use crate::actor::request::CallError;
-use crate::actor::turn::{ActorEnd, METHOD_ENDED, TurnFacts};
+use crate::actor::turn::{ActorEnd, TurnFacts};
 use crate::header::exit::ExitReason;
 use crate::runtime::private_text::PrivateText;
 
-/// The reason why a [`Subscription`](crate::streams::Subscription) has ended, or has not begun. The events
-/// before it have arrived once and in order.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The reason why a [`Subscription`](crate::streams::Subscription) has ended, or has not begun. The
+/// events before it have arrived once and in order.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SubscriptionError {
     /// The next event is not in the table any more, or its number was skipped.
@@ -21,8 +21,8 @@ pub enum SubscriptionError {
     /// The position belongs to another history, because the actor was forgotten, has expired, or
     /// was restored from a backup. Discard what you have built from its events, and subscribe anew.
     Replaced,
-    /// The method has returned [`Events::refused`](crate::streams::Events::refused) with this text, or has
-    /// called [`fail`](crate::Context::fail).
+    /// The method has returned [`Events::refused`](crate::streams::Events::refused) with this text,
+    /// or has called [`fail`](crate::Context::fail).
     Refused(String),
     /// The actor cannot read the next event from its table.
     Read(ReadError),
@@ -91,7 +91,7 @@ impl fmt::Display for SubscriptionError {
             Self::Replaced => f.write_str(
                 "the history was forgotten or restored since this position; subscribe anew",
             ),
-            Self::Refused(why) if why.starts_with(METHOD_ENDED) => {
+            Self::Refused(why) if crate::upgrade::is_refusal_by_end(why) => {
                 write!(f, "the subscription was refused: {}", PrivateText(why))
             }
             Self::Refused(why) => write!(f, "the subscription was refused: {why}"),
@@ -100,5 +100,3 @@ impl fmt::Display for SubscriptionError {
         }
     }
 }
-
-impl std::error::Error for SubscriptionError {}

@@ -15,8 +15,9 @@ use crate::id::ActorId;
 pub const GIVEN_UP_MAX: usize = 256;
 
 /// An actor or supervisor that had too many restarts, and is not started again.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
+#[error("{path} is given up after too many restarts: it {reason}")]
 pub struct GivenUp {
     /// The actor's id, as [`ActorRef::id`](crate::ActorRef::id) returns it.
     pub id: ActorId,
@@ -38,15 +39,6 @@ impl GivenUp {
         }
     }
 }
-
-impl fmt::Display for GivenUp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { path, reason, .. } = self;
-        write!(f, "{path} is given up after too many restarts: it {reason}")
-    }
-}
-
-impl std::error::Error for GivenUp {}
 
 /// The actors that a system gives up, from
 /// [`System::watch_given_up`](crate::System::watch_given_up).

@@ -4,8 +4,8 @@
 //! is sent within a trace carries the [`TraceParent`] of the sender's span (W3C Trace Context). Its
 //! handler runs in a span of its own, `message`, with the fields `actor` and `method` (target
 //! `quorate::message`), which belongs to the same trace. Such a call is queued, and never runs
-//! [inline](crate::sending::InlineCalls). A message outside of a trace carries no trace, and neither does a
-//! cast with [`after`](crate::Request::after).
+//! [inline](crate::sending::InlineCalls). A message outside of a trace carries no trace, and
+//! neither does a cast with [`after`](crate::Request::after).
 //!
 //! Durable messages and reminders save their trace with them, except for periodic reminders.
 //!

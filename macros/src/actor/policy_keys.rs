@@ -1,7 +1,7 @@
 //! The keys of a policy, which `#[actor(...)]` on a type and `#[child(...)]` both take.
 //!
-//! Each key is a field of `quorate::__private::Policy`. Programs build that struct with struct literals, so a
-//! new key that adds a field to it would be a breaking change.
+//! Each key is a field of `quorate::__private::Policy`. Programs build that struct with struct
+//! literals, so a new key that adds a field to it would be a breaking change.
 
 use std::collections::BTreeMap;
 
@@ -79,7 +79,8 @@ impl Policy {
         }
     }
 
-    /// Returns the values that are set, each with the name of its field in `quorate::__private::Policy`.
+    /// Returns the values that are set, each with the name of its field in
+    /// `quorate::__private::Policy`.
     pub(crate) fn settings(&self) -> impl Iterator<Item = (Ident, TokenStream)> {
         let mut fields = self.0.clone();
         let jitter = fields.remove("jitter").map(|it| quote!(.jitter(#it)));

@@ -1,7 +1,8 @@
 //! [`Backoff`]: pauses that double up to a maximum (exponential back-off, without jitter).
 //!
 //! The value only computes durations. Each caller waits by its own clock, and decides which
-//! failures are safe to retry. The `Backoff` of an actor is a different type: a setting for restarts.
+//! failures are safe to retry. The `Backoff` of an actor is a different type: a setting for
+//! restarts.
 
 use std::time::Duration;
 

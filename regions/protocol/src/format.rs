@@ -1,8 +1,11 @@
 //! The version in front of every value that nodes write to disk and send to each other.
 //!
-//! A build can decode all versions since 1, so that an upgrade may skip releases. A node writes a
-//! value in the newest version that all its readers are known to support, so that a region can be
-//! upgraded node by node. The page `docs/operate/upgrades.md` has the rules.
+//! A build can decode all versions since 1, because stored data never expires. A region writes the
+//! newest version that all its nodes know, and at least [`FormatVersion::BASELINE`]. The page
+//! `docs/operate/upgrades.md` has the rules.
+//!
+//! The number in front of a value is not always the version of its region. A value whose encoding
+//! has never changed keeps the version that introduced it.
 //!
 //! How to change a value in a new version: append variants to an enum and write them only in the
 //! new version, or keep the old type beside the new one and convert. The old and the new encoding
@@ -21,39 +24,22 @@ use serde::de::DeserializeOwned;
 pub struct FormatVersion(u16);
 
 impl FormatVersion {
-    /// The first version. Every build reads and writes it, and all versions since.
+    /// The first version. It must never rise, because many stored values have it.
     pub const OLDEST: Self = Self(1);
     /// The version that introduced a record for each key.
     pub const RECORDS: Self = Self(2);
     /// The version that introduced changes of the set of regions.
     pub const CHANGES: Self = Self(3);
-    /// The version that introduced operations on many records at once, which the rows of tables
-    /// need.
+    /// The version that introduced operations on many records at once.
     pub const PAGES: Self = Self(4);
-    /// The version that introduced replicas without records.
-    pub const THIN_REPLICAS: Self = Self(5);
-    /// The version that introduced durable messages with a return address, and named databases.
-    pub const CALLS: Self = Self(6);
-    /// The newest version of a published build.
-    const NEWEST: Self = Self::CALLS;
-    /// The versions that bar older releases (K18). Once a region has adopted one of these versions,
-    /// it grants no lease of an actor to a node of an older release, because that node could not
-    /// handle the actor's data.
-    pub const BARRING: [Self; 2] = [Self::PAGES, Self::CALLS];
+    /// The newest version of the previous release. Each replica writes at least this version.
+    pub const BASELINE: Self = Self(6);
+    /// The newest version of this release.
+    const NEWEST: Self = Self(6);
 
     /// Returns the newest version that this build reads and writes.
     pub fn newest() -> Self {
         Self(Self::NEWEST.0 + later_versions())
-    }
-
-    /// Returns the newest version to which a region changes by itself. A later version is written
-    /// only once a feature needs it, so that regions without that need can still go back to an
-    /// earlier release.
-    pub fn automatic() -> Self {
-        match later_versions() {
-            0 => Self::PAGES,
-            _ => Self::newest(),
-        }
     }
 
     /// Returns the version that follows the newest published version, for tests.
@@ -109,29 +95,15 @@ impl fmt::Display for FormatVersion {
 pub const NEXT_FORMAT_VAR: &str = "QUORATE_TEST_NEXT_FORMAT";
 
 /// Reasons why a value cannot be read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// The value has a version with this number, which this build does not know.
+    #[error("its format has version {}, and this release reads {} to {}", .0, FormatVersion::OLDEST, FormatVersion::newest())]
     OtherVersion(u16),
     /// The bytes are no value of the expected type.
+    #[error("it cannot be decoded")]
     Malformed,
 }
-
-impl fmt::Display for DecodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::OtherVersion(number) => write!(
-                f,
-                "its format has version {number}, and this release reads {} to {}",
-                FormatVersion::OLDEST,
-                FormatVersion::newest()
-            ),
-            Self::Malformed => f.write_str("it cannot be decoded"),
-        }
-    }
-}
-
-impl std::error::Error for DecodeError {}
 
 /// The largest buffer that a thread keeps for its next encoding.
 const BUFFER_BYTES_MAX: usize = 64 << 10;

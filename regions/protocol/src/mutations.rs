@@ -1,5 +1,5 @@
-//! The deliberate faults of this crate and of `quorate-regions`. The simulations must detect each fault, which shows that
-//! they check the rule that it breaks.
+//! The deliberate faults of this crate and of `quorate-regions`. The simulations must detect each
+//! fault, which shows that they check the rule that it breaks.
 //!
 //! A test switches a fault on (*plants* it) through `quorate::host`. A build without the feature
 //! `mutations` has no faults.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use quorate::host::without_bom;
 use serde::Deserialize;
 
 use super::role::{AccessRole, RoleGrant};
@@ -60,7 +61,7 @@ impl AccessFile {
     /// Returns whether the text of a file is empty. That happens while the file is being rewritten,
     /// or after a write to a full disk, so an empty file may have lost its revocations.
     pub(super) fn is_blank(text: &str) -> bool {
-        text.trim_start_matches('\u{feff}').trim().is_empty()
+        without_bom(text).trim().is_empty()
     }
 
     /// Reads the text of a file. The error is one line, which names the first mistake.

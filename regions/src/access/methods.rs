@@ -37,7 +37,6 @@ pub(super) fn right_of(actor: &str, method: &str) -> Right {
             "open"
             | "open_for_actor"
             | "start_child"
-            | "stop_child"
             | "stop_child_with_shape"
             | "list"
             | "index_page"

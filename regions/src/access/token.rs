@@ -4,6 +4,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+use quorate::host::without_bom;
 use ring::digest::{SHA256, digest};
 
 use super::file::AccessFile;
@@ -90,7 +91,7 @@ fn may_pass(error: &io::Error) -> bool {
 
 /// Returns the token in the text of a file, or the reason why it is not safe.
 fn check(path: &Path, text: &str) -> Result<String, String> {
-    let token = text.trim_start_matches('\u{feff}').trim();
+    let token = without_bom(text).trim();
     if (path.metadata()).is_ok_and(|it| it.permissions().mode() & 0o007 != 0) {
         return Err("all users of this machine can read it; run `chmod o=` on it".to_owned());
     }

@@ -319,11 +319,8 @@ pub(crate) async fn drain(
     timeout: Duration,
 ) -> Result<AdminReply, CallError> {
     if force {
-        match node.force_drain().timeout(timeout).await {
-            // A node of an earlier release lacks `force_drain`, but its `drain` never refuses.
-            Err(CallError::UnknownMessage { .. }) => {}
-            answer => return answer,
-        }
+        node.force_drain().timeout(timeout).await
+    } else {
+        node.drain().timeout(timeout).await
     }
-    node.drain().timeout(timeout).await
 }

@@ -18,7 +18,7 @@ use crate::formation::{
 use crate::id::{ProcessId, RegionName, Scope, short};
 use crate::lease::{ChangeRequest, RegionReport, RegionSet, Request, Seq};
 use crate::report::Status;
-use crate::rpc::{RegionError, RemoteRegions};
+use crate::rpc::RemoteRegions;
 
 use super::json::JsonSettling;
 use super::node::{ASK_TIMEOUT, AdminNode, AdminReply, CONFLICT, json, not_ready};
@@ -77,8 +77,6 @@ pub(crate) enum ChangeStage {
 pub(super) struct Survey {
     pub(super) reports: RegionReports,
     pub(super) silent: BTreeSet<RegionName>,
-    /// The regions that write an older format.
-    pub(super) old: BTreeSet<RegionName>,
 }
 
 impl Survey {
@@ -94,9 +92,8 @@ impl Survey {
         self.reports.clear();
         for (report, name) in join_all(asked).await {
             match report {
-                Ok(report) => drop(self.reports.insert(name, report)),
-                Err(RegionError::OldFormat) => drop(self.old.insert(name)),
-                Err(RegionError::NoAnswer) => drop(self.silent.insert(name)),
+                Some(report) => drop(self.reports.insert(name, report)),
+                None => drop(self.silent.insert(name)),
             }
         }
     }
@@ -132,12 +129,6 @@ impl AdminNode {
                 stage = ChangeStage::Refused(format!(
                     "{region} is not in the file, and not in the cluster, which has {regions}"
                 ));
-                break;
-            }
-            let is_named = |region: &RegionName| order.goal.regions().any(|it| it == region);
-            let mut old = survey.old.iter();
-            if let Some(region) = old.find(|it| set.regions.contains_key(*it) || is_named(it)) {
-                stage = ChangeStage::Blocked(old_release(region));
                 break;
             }
             let is_next = *first.get_or_insert(set.version) != set.version;
@@ -178,7 +169,7 @@ impl AdminNode {
         for region in regions {
             let reached = async {
                 let (remotes, _) = self.regions().ok()?;
-                report(&remotes, &region.parse().ok()?).await.ok()
+                report(&remotes, &region.parse().ok()?).await
             };
             if reached.await.is_none() {
                 unreached.push(region);
@@ -190,7 +181,7 @@ impl AdminNode {
     /// Returns the report of a region that answers.
     pub(super) async fn report_of(&self, region: &RegionName) -> Option<RegionReport> {
         let (remotes, _) = self.regions().ok()?;
-        report(&remotes, region).await.ok()
+        report(&remotes, region).await
     }
 
     /// Returns this node's handles to the regions, and the set of regions that its replica uses.
@@ -313,9 +304,8 @@ impl AdminNode {
     }
 }
 
-async fn report(remotes: &RemoteRegions, region: &RegionName) -> Result<RegionReport, RegionError> {
-    let remote = remotes.get(region).ok_or(RegionError::NoAnswer)?;
-    remote.report(REGION_TIMEOUT).await
+async fn report(remotes: &RemoteRegions, region: &RegionName) -> Option<RegionReport> {
+    remotes.get(region)?.report(REGION_TIMEOUT).await
 }
 
 /// Sends a request, and ignores the reply. The next reports show whether it has succeeded.
@@ -370,12 +360,6 @@ fn stage_of(obstacle: &ChangeObstacle) -> ChangeStage {
     } else {
         ChangeStage::Refused(obstacle.to_string())
     }
-}
-
-pub(super) fn old_release(region: &RegionName) -> String {
-    format!(
-        "{region} has nodes of an earlier release, or a voter that has not answered since the upgrade. Finish the upgrade, and start all voters"
-    )
 }
 
 pub(super) fn list<'a>(regions: impl Iterator<Item = &'a RegionName>) -> String {

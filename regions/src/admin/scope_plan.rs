@@ -9,7 +9,7 @@ use crate::id::{RegionName, ResourceName, SingletonScope};
 use crate::lease::{Binding, ChangeOp, ChangeReply, RegionSet};
 
 use super::node::{CONFLICT, NO_ANSWER, NOT_FOUND};
-use super::regions::{Survey, list, old_release};
+use super::regions::{Survey, list};
 
 pub(super) type Addressee = (RegionName, Binding);
 
@@ -32,9 +32,6 @@ pub(super) fn settled_regions(
     survey: &Survey,
 ) -> Result<Vec<Addressee>, (u16, String)> {
     let set = newest(known, &survey.reports);
-    if let Some(region) = set.regions.keys().find(|it| survey.old.contains(*it)) {
-        return Err((CONFLICT, old_release(region)));
-    }
     let ready = |region: &RegionName| {
         let report = survey.reports.get(region)?;
         let is_ready = report.uses(region, set) && report.is_settled && !report.is_recovering;

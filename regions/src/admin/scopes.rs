@@ -44,7 +44,7 @@ async fn ask_all(
 ) -> Result<Vec<ChangeReply>, (u16, String)> {
     let asked = regions.iter().map(async |(region, binding)| {
         let reply = match remotes.get(region) {
-            Some(remote) => remote.change(&request(*binding), REGION_TIMEOUT).await.ok(),
+            Some(remote) => remote.change(&request(*binding), REGION_TIMEOUT).await,
             None => None,
         };
         match reply {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use quorate::durable::StoredState;
 use quorate::host::retry_unsent;
-use quorate::{CallError, System, message};
+use quorate::{System, message};
 use serde::{Deserialize, Serialize};
 
 use crate::hosting::{
@@ -56,8 +56,7 @@ pub(crate) struct JsonRecord {
     /// The JSON that the spec's `view` makes of the state. Without a `view`, the whole state as
     /// JSON.
     pub(crate) view: Option<String>,
-    /// The arguments as JSON. Nodes of earlier releases leave this out.
-    #[serde(default)]
+    /// The arguments as JSON.
     pub(crate) arguments_view: Option<String>,
     pub(crate) state: Option<Vec<u8>>,
     pub(crate) arguments: Option<Vec<u8>>,
@@ -110,17 +109,8 @@ impl AdminNode {
         if let Some(holder) = singleton.and_then(|it| it.holder.as_ref())
             && let Some(node) = self.inspector_of(&holder.place()).await?
         {
-            match node
-                .own_state(name.clone(), request.clone())
-                .timeout(HOLDER_TIMEOUT)
-                .await
-            {
-                // A holder of an earlier release lacks this method. In that release a singleton has
-                // no tables or unsent messages, so the state in this node's replica is the whole
-                // answer.
-                Err(CallError::UnknownMessage { .. }) => {}
-                answer => return answer.map_err(|it| no_answer(&it))?,
-            }
+            let answer = node.own_state(name, request).timeout(HOLDER_TIMEOUT).await;
+            return answer.map_err(|it| no_answer(&it))?;
         }
         self.own_state(name, request).await
     }

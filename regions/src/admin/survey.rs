@@ -1,13 +1,11 @@
 //! Answers that need several nodes, because each node knows only the names of its own program.
 
 use futures_util::future::join_all;
-use quorate::CallError;
 
-use crate::id::name_of;
 use crate::report::{Loss, MemberStatus, Status, parse_loss};
 use crate::singleton::Event;
 
-use super::json::{JsonPlan, JsonStatus};
+use super::json::JsonPlan;
 use super::node::{AdminNode, AdminReply, NO_ANSWER, NOT_FOUND, json, no_answer};
 use super::{names, plan};
 
@@ -57,14 +55,8 @@ impl AdminNode {
         let Some(other) = self.inspector_of(node).await? else {
             return Ok(None);
         };
-        let mut part = other
-            .own_plan(without.to_owned())
-            .timeout(PART_TIMEOUT)
-            .await;
-        if matches!(part, Err(CallError::UnknownMessage { .. })) {
-            // A node of an earlier release lacks `own_plan`, but its `plan` does the same.
-            part = other.plan(without.to_owned()).timeout(PART_TIMEOUT).await;
-        }
+        let part = other.own_plan(without.to_owned());
+        let part = part.timeout(PART_TIMEOUT).await;
         let part = serde_json::from_str(&part.map_err(|error| no_answer(&error))??);
         part.map_err(|error| (NO_ANSWER, error.to_string()))
     }
@@ -103,19 +95,8 @@ impl AdminNode {
         let Some(other) = self.inspector_of(node).await? else {
             return self.retire_own(name).await;
         };
-        match other.retire_own(name.clone()).timeout(PART_TIMEOUT).await {
-            Err(CallError::UnknownMessage { .. }) => {
-                let status = other.status().await.map_err(|error| no_answer(&error))??;
-                let status: JsonStatus = serde_json::from_str(&status)
-                    .map_err(|error| (NO_ANSWER, error.to_string()))?;
-                let known = status.singletons.iter().flat_map(|it| it.name.parse());
-                names::find(&known.map(|it| name_of(&it)).collect(), &name)?;
-                let why =
-                    "its release cannot retire names; stop it when /may-stop has no other reason";
-                Err((NO_ANSWER, why.to_owned()))
-            }
-            answer => answer.map_err(|error| no_answer(&error))?,
-        }
+        let answer = other.retire_own(name).timeout(PART_TIMEOUT).await;
+        answer.map_err(|error| no_answer(&error))?
     }
 }
 

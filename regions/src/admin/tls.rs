@@ -11,7 +11,6 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
@@ -82,9 +81,7 @@ fn acceptor(contents: &Contents) -> Result<TlsAcceptor, String> {
     let chain = chain.map_err(|error| format!("admin.cert is no PEM file: {error}"))?;
     let key = PrivateKeyDer::from_pem_slice(key);
     let key = key.map_err(|error| format!("admin.key has no private key as PEM: {error}"))?;
-    // `default_provider` is deprecated, but nothing else gives access to ring's algorithms.
-    #[allow(deprecated)]
-    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(Arc::new(quorate::host::crypto_provider()))
         .with_safe_default_protocol_versions()
         .and_then(|it| it.with_no_client_auth().with_single_cert(chain, key));
     let config = config.map_err(|error| format!("admin.cert and admin.key do not fit: {error}"))?;

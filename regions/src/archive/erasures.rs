@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::coverage::Coverage;
 use super::error::ArchiveError;
-use super::objects::{ArchiveStore, ItemRange, MergedItems, ObjectWriter, StoredObject, hex};
+use super::objects::{ArchiveStore, ItemRange, MergedItems, ObjectWriter, StoredObject};
 use crate::backup::client::selection::receiver_name;
 use crate::journal::{ArchiveItem, Tick};
 
@@ -53,9 +53,9 @@ impl Erasures {
         tick: Tick,
     ) -> Result<bool, ArchiveError> {
         let signer = &store.keys.all()[0];
-        let actor = hex(&signer.sign(&[&receiver_name("", name), key]));
+        let actor = hex::encode(signer.sign(&[&receiver_name("", name), key]));
         let text = format!("{FOLDER}/{tick:013}-{actor}");
-        let name = format!("{text}-{}", hex(&signer.sign(&[&text])));
+        let name = format!("{text}-{}", hex::encode(signer.sign(&[&text])));
         store.put(&name, Vec::new()).await
     }
 
@@ -105,14 +105,14 @@ impl Erasures {
             .keys
             .all()
             .iter()
-            .map(|it| hex(&it.sign(&[name, key])));
+            .map(|it| hex::encode(it.sign(&[name, key])));
         actors.filter_map(|it| self.ticks.get(&it).copied()).max()
     }
 }
 
 fn parse<'a>(store: &ArchiveStore, name: &'a str) -> Option<(Tick, &'a str)> {
     let (text, proof) = name.rsplit_once('-')?;
-    (store.keys.all().iter()).find(|it| hex(&it.sign(&[text])) == proof)?;
+    (store.keys.all().iter()).find(|it| hex::encode(it.sign(&[text])) == proof)?;
     let (tick, actor) = text.rsplit('/').next()?.split_once('-')?;
     Some((tick.parse().ok()?, actor))
 }

@@ -48,25 +48,23 @@ pub(crate) enum BackupRequest {
     Read(Part, PageRequest),
     /// `()`. Drops the snapshot of a part.
     Close(Part),
-    /// `bool`: whether the holder's program can decode this actor's state and arguments.
-    Reads(Part, SavedActor),
-    /// [`WriteReport`].
-    Write(Part, ItemWrite),
+    /// Unused. It keeps the numbers of the following variants.
+    Unused7,
+    /// Unused, like the previous variant.
+    Unused8,
     /// `BTreeSet<String>`: the names that are under a hold, according to the node's replica.
-    /// Earlier releases know neither this request nor the following ones.
     Holds,
     /// [`HoldReport`]. Begins the hold of this command, or takes over an earlier hold (B13).
     /// `is_total` says that the restore replaces and prunes all keys.
     Hold { part: Part, is_total: bool },
-    /// [`WriteReport`]. Like `Write`, but refused unless this command has the part's hold (B16).
-    HeldWrite(Part, ItemWrite),
+    /// [`WriteReport`]. Refused unless this command has the part's hold (B16).
+    Write(Part, ItemWrite),
     /// `bool`: whether a hold has ended. The hold of another command ends only with `abandons`.
     EndHold { part: Part, abandons: bool },
     /// [`TypeReport`]. Asks whether the holder's program can decode these values, which all have
     /// the same type.
     Check(Part, ValueKind, Vec<State>),
-    /// [`JournalPage`](crate::journal::JournalPage). No release before 0.1.4 knows this request or
-    /// the following ones.
+    /// [`JournalPage`](crate::journal::JournalPage).
     Journal(JournalRequest),
     /// [`BasePage`].
     Base(Part, BasePosition),
@@ -260,7 +258,7 @@ impl BackupRequest {
     /// Returns the part that the request writes to, or on which it begins a hold.
     pub(crate) fn written_part(&self) -> Option<&Part> {
         match self {
-            Self::Write(part, _) | Self::HeldWrite(part, _) | Self::Hold { part, .. } => Some(part),
+            Self::Write(part, _) | Self::Hold { part, .. } => Some(part),
             _ => None,
         }
     }
@@ -292,7 +290,7 @@ impl BackupRequest {
                 Right::Read,
                 AuditedAction::new("backup", "").detail("pause"),
             ),
-            Self::Write(part, write) | Self::HeldWrite(part, write) => {
+            Self::Write(part, write) => {
                 let mut keys = write.items.iter().filter_map(|it| match it {
                     BackupItem::Actor(actor) => Some(actor.key.as_str()),
                     BackupItem::Entry(_) => None,
@@ -319,7 +317,8 @@ impl BackupRequest {
             | Self::End(..)
             | Self::Step(..)
             | Self::Close(_)
-            | Self::Reads(..)
+            | Self::Unused7
+            | Self::Unused8
             | Self::Holds
             | Self::Archived(_)
             | Self::From(..)

@@ -27,15 +27,8 @@ pub(super) fn dns_names(cluster: &ClusterName, name: &str, grant: &RoleGrant) ->
     /// The most bytes whose hex digits fit into one DNS label.
     const LABEL_BYTES: usize = 31;
     let of_actor = |name: &String| {
-        let digits = name.bytes().enumerate().map(|(at, byte)| {
-            let dot = if at > 0 && at % LABEL_BYTES == 0 {
-                "."
-            } else {
-                ""
-            };
-            format!("{dot}{byte:02x}")
-        });
-        digits.chain([ACTOR_END.to_owned()]).collect()
+        let labels = name.as_bytes().chunks(LABEL_BYTES).map(hex::encode);
+        labels.collect::<Vec<_>>().join(".") + ACTOR_END
     };
     let first = format!("{name}.{}.{cluster}{CREDENTIAL_END}", grant.role.as_str());
     let actors = grant.names.iter().flatten().map(of_actor);
@@ -68,9 +61,7 @@ pub(super) fn has_only_unreadable_names(certificate: &[u8], names: &[String]) ->
 
 fn actor_name(dns_name: &str) -> Option<String> {
     let digits = dns_name.strip_suffix(ACTOR_END)?.replace('.', "");
-    let byte = |at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok();
-    let bytes = (0..digits.len()).step_by(2).map(byte);
-    String::from_utf8(bytes.collect::<Option<_>>()?).ok()
+    String::from_utf8(hex::decode(digits).ok()?).ok()
 }
 
 #[cfg(test)]

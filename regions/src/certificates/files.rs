@@ -1,6 +1,5 @@
 //! Reads the files that `[tls]` names, and reads them again when they change.
 
-use std::fmt;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -19,63 +18,29 @@ use super::secret::Secrets;
 const KEY_END: &str = "-----END PRIVATE KEY-----";
 
 /// The certificates of this node cannot be used.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CertificatesError {
     /// The file cannot be read.
-    Read(PathBuf, io::Error),
+    #[error("{}, which [tls] or --credential names, cannot be read: {}", .0.display(), .1)]
+    Read(PathBuf, #[source] io::Error),
     /// All users of the machine can read the file.
+    #[error("{path} can be read by all users of this machine; run `chmod o= {path}`, or mount it with mode 0440", path = .0.display())]
     Public(PathBuf),
-    /// The line with this number, counted from 1, is not a valid secret. The number is 0 if the
-    /// file is empty.
+    /// The file has no secret at all.
+    #[error("{} has no secret", .0.display())]
+    NoSecret(PathBuf),
+    /// The line with this number, counted from 1, is not a valid secret.
+    #[error("line {} of {} is no secret, and the file is no credential; the page `certificates` of the \
+                 documentation says how to make a secret, and `quorate issue` makes a credential", .1, .0.display())]
     Secret(PathBuf, usize),
     /// The certificates cannot be used.
-    Tls(TlsError),
+    #[error("{0}")]
+    Tls(#[source] TlsError),
     /// The file has a credential where the secret is needed.
+    #[error("{} is a credential; only the secret lets a node run or issues credentials, so set \
+                 tls.secret_file, and no tls.credential_file", .0.display())]
     Credential(PathBuf),
-}
-
-impl fmt::Display for CertificatesError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Read(path, error) => {
-                write!(
-                    f,
-                    "{}, which [tls] or --credential names, cannot be read: {error}",
-                    path.display()
-                )
-            }
-            Self::Public(path) => write!(
-                f,
-                "{0} can be read by all users of this machine; run `chmod o= {0}`, or mount it with mode 0440",
-                path.display()
-            ),
-            Self::Secret(path, 0) => write!(f, "{} has no secret", path.display()),
-            Self::Secret(path, line) => write!(
-                f,
-                "line {line} of {} is no secret, and the file is no credential; the page `certificates` of the \
-                 documentation says how to make a secret, and `quorate issue` makes a credential",
-                path.display()
-            ),
-            Self::Credential(path) => write!(
-                f,
-                "{} is a credential; only the secret lets a node run or issues credentials, so set \
-                 tls.secret_file, and no tls.credential_file",
-                path.display()
-            ),
-            Self::Tls(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for CertificatesError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Read(_, error) => Some(error),
-            Self::Tls(error) => Some(error),
-            Self::Public(_) | Self::Secret(..) | Self::Credential(_) => None,
-        }
-    }
 }
 
 /// The task that watches the files. It ends when this is dropped.
@@ -219,7 +184,10 @@ fn secrets(path: &Path, text: &str) -> Result<Secrets, CertificatesError> {
     if text.contains(KEY_END) {
         return Err(CertificatesError::Credential(path.to_owned()));
     }
-    Secrets::read(text).map_err(|line| CertificatesError::Secret(path.to_owned(), line))
+    Secrets::read(text).map_err(|line| match line {
+        0 => CertificatesError::NoSecret(path.to_owned()),
+        line => CertificatesError::Secret(path.to_owned(), line),
+    })
 }
 
 async fn read(path: &Path) -> Result<Vec<u8>, CertificatesError> {

@@ -36,7 +36,6 @@ use files::WatchedFiles;
 #[cfg(feature = "cli")]
 pub(crate) use files::issue_credential;
 use peers::Peers;
-pub(crate) use peers::REFUSED_CREDENTIAL;
 pub use secret::generate_secret;
 
 /// This node's certificates and its check of peers. Dropping this stops watching the files.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use quorate::host::SessionTerms;
-use quorate::remote::PeerInfo;
+use quorate::remote::{HelloError, PeerInfo};
 
 use crate::access::{
     ANONYMOUS, AccessRole, AuditedAction, CredentialUse, REREAD_INTERVAL, RoleGrant, WatchedAccess,
@@ -14,13 +14,10 @@ use crate::config::TlsConfig;
 use crate::id::{ClusterName, MemberName};
 use crate::os::wall_clock;
 use crate::rpc::{APP, KnownRegions};
+use crate::upgrade::REFUSED_CREDENTIAL;
 
 use super::expiry::near_end;
 use super::{credential, secret};
-
-/// The first words of each refusal of a credential. The handshake has one error code for all
-/// denials, so a client recognises a refused credential by these words.
-pub(crate) const REFUSED_CREDENTIAL: &str = "the credential";
 
 /// The names that the certificates of nodes may have, and the roles of all other certificates.
 pub(super) struct Peers {
@@ -62,22 +59,24 @@ impl Peers {
 
     /// Accepts or refuses an incoming peer. Nodes may use all systems. Other peers may use only the
     /// application's system, as far as their roles allow.
-    pub(super) fn admit(self: &Arc<Self>, peer: &PeerInfo) -> Result<SessionTerms, String> {
+    pub(super) fn admit(self: &Arc<Self>, peer: &PeerInfo) -> Result<SessionTerms, HelloError> {
         let (name, grant) = self.grant_of(peer);
-        let terms = match peer.node.parse() {
-            Ok(member) => self.admit_node(peer, &member),
-            Err(_) if peer.system == APP => grant.map(|it| self.terms_of(peer, &name, it)),
-            Err(_) => Err(format!(
+        let member = peer.node.parse::<MemberName>().ok();
+        let terms = match &member {
+            Some(member) => self.admit_node(peer, member).map_err(denied),
+            None if peer.system == APP => grant.map(|it| self.terms_of(peer, &name, it)),
+            None => Err(denied(format!(
                 "`{}` is no node of the cluster, and so it may connect to `{APP}` only",
                 peer.node
-            )),
+            ))),
         };
-        terms.map_err(|why| match peer.node.parse::<MemberName>() {
-            // A node that is merely misconfigured stays out of the audit log, because the listener
-            // logs that refusal itself.
-            Ok(_) if !self.has_revoked(peer) && self.is_of_node(peer) => why,
-            _ => self.refuse(peer, name, "connect", why),
-        })
+        // A node that is merely misconfigured stays out of the audit log, because the listener logs
+        // that refusal itself.
+        let is_node = member.is_some() && !self.has_revoked(peer) && self.is_of_node(peer);
+        if let (Err(error), false) = (&terms, is_node) {
+            self.refuse(peer, name, "connect", error.to_string());
+        }
+        terms
     }
 
     /// Accepts or refuses a listener to which this process has connected. The listener gets the
@@ -85,9 +84,10 @@ impl Peers {
     pub(super) fn admit_listener(
         self: &Arc<Self>,
         peer: &PeerInfo,
-    ) -> Result<SessionTerms, String> {
-        let no_node = |_| format!("`{}` is no node of the cluster", peer.node);
-        self.admit_node(peer, &peer.node.parse().map_err(no_node)?)
+    ) -> Result<SessionTerms, HelloError> {
+        let no_node = |_| denied(format!("`{}` is no node of the cluster", peer.node));
+        let member = peer.node.parse().map_err(no_node)?;
+        self.admit_node(peer, &member).map_err(denied)
     }
 
     fn admit_node(
@@ -138,7 +138,7 @@ impl Peers {
     }
 
     /// Returns the name of a peer's credential, and its grant or the reason why it has none.
-    fn grant_of(&self, peer: &PeerInfo) -> (String, Result<RoleGrant, String>) {
+    fn grant_of(&self, peer: &PeerInfo) -> (String, Result<RoleGrant, HelloError>) {
         let (names, file) = (&peer.certificate_names, self.access.file());
         let first = names.first().map_or(ANONYMOUS, String::as_str).to_owned();
         let (name, grant) = match (self.issued(peer), file) {
@@ -153,10 +153,9 @@ impl Peers {
             },
         };
         if self.access.serves_only_nodes() && !self.is_of_node(peer) {
-            // The credential may be valid, so this text must not begin with `REFUSED_CREDENTIAL`:
-            // the client should try other nodes.
+            // The credential may be valid, so the client should try other nodes.
             let why = "this node serves only other nodes, because its access file is empty";
-            return (name, Err(why.to_owned()));
+            return (name, Err(denied(why.to_owned())));
         }
         // If roles are not in use, a session stays open after its certificate has expired, as the
         // sessions of nodes do (Z5).
@@ -175,7 +174,9 @@ impl Peers {
             }
             grant => grant.ok_or("has no role in this cluster"),
         };
-        let grant = grant.map_err(|why| format!("{REFUSED_CREDENTIAL} {name:?} {why}"));
+        let grant = grant.map_err(|why| HelloError::Unauthorized {
+            reason: format!("{REFUSED_CREDENTIAL} {name:?} {why}"),
+        });
         (name, grant)
     }
 
@@ -198,7 +199,7 @@ impl Peers {
                         continue;
                     }
                     (name, Ok(_)) => (name, "the credential has another role now".to_owned()),
-                    (name, Err(why)) => (name, why),
+                    (name, Err(why)) => (name, why.to_string()),
                 };
                 return drop(peers.refuse(&peer, name, "session", why));
             }
@@ -261,6 +262,10 @@ impl Peers {
         let principal = self.access.principal(name, None, peer.address);
         principal.refuse(&AuditedAction::new(action, ""), why)
     }
+}
+
+fn denied(reason: String) -> HelloError {
+    HelloError::Denied { reason }
 }
 
 fn matches_any(patterns: &[String], names: &[String]) -> bool {

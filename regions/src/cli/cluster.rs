@@ -252,8 +252,6 @@ async fn answer(
             done(printer, text(set.timeout(SLOW_ANSWER_TIMEOUT).await)?)
         }
         Question::Plan { without } => {
-            // Ask in that region: a node of an earlier release plans only for its own names.
-            let region = without.split('/').next().unwrap_or_default();
             let node = any_inspector(client, region).await?;
             let planned = node.plan(without).timeout(SLOW_ANSWER_TIMEOUT).await;
             plan(printer, &read(&text(planned)?)?)
@@ -279,17 +277,9 @@ async fn request_state(
     let answer = ask_about_name(client, first, |node| {
         let (name, key, request) = (name.to_owned(), key.map(str::to_owned), request.clone());
         async move {
-            match (key, request) {
-                // Nodes of earlier releases know only this message.
-                (Some(key), StateRequest::Show) => {
-                    node.state(name, key).timeout(SLOW_ANSWER_TIMEOUT).await
-                }
-                (key, request) => {
-                    node.request_state(name, key, request)
-                        .timeout(SLOW_ANSWER_TIMEOUT)
-                        .await
-                }
-            }
+            node.request_state(name, key, request)
+                .timeout(SLOW_ANSWER_TIMEOUT)
+                .await
         }
     });
     answer.await
@@ -355,8 +345,8 @@ async fn change_regions(
     regions::follow(printer, &order.goal, ask).await
 }
 
-/// Asks for the status, and for the amounts of records, which a node of an earlier release lacks.
-/// Picks a node on each call, because the previous node may be lost.
+/// Asks for the status, and for the amounts of records. Picks a node on each call, because the
+/// previous node may be lost.
 async fn ask_overview(client: &Client, region: &str) -> Result<Overview, String> {
     let node = any_inspector(client, region).await?;
     let (status, records) = tokio::join!(node.status(), node.records());
@@ -388,7 +378,7 @@ pub(super) async fn ask_about_name<F: Future<Output = Result<AdminReply, CallErr
                 Ok(Err((NOT_FOUND, why))) => {
                     refusal = Some(more_helpful(refusal.unwrap_or_default(), why));
                 }
-                Err(error) if is_unknown_request(&error) => {}
+                Err(CallError::UnknownMessage { .. }) => {}
                 answer => return text(answer),
             }
         }
@@ -399,14 +389,6 @@ pub(super) async fn ask_about_name<F: Future<Output = Result<AdminReply, CallErr
         let name = (member.region.as_str(), member.node.as_str());
         next = client.lookup(name, INSPECTOR).await.ok();
     }
-}
-
-/// Returns whether a node's release lacks a method of the inspector. A node that checks roles
-/// answers `Denied` rather than `UnknownMessage`: it checks the right first, and only nodes may
-/// call a method for which it knows no right (Z2).
-fn is_unknown_request(error: &CallError) -> bool {
-    matches!(error, CallError::UnknownMessage { .. })
-        || matches!(error, CallError::Denied(why) if why.ends_with("only nodes may do that"))
 }
 
 /// Waits for actors to move, and says so from time to time.

@@ -81,7 +81,7 @@ async fn ask(explorer: &Explorer, mut contacts: watch::Receiver<Contacts>) -> Ve
     lines
 }
 
-/// Returns the name of a node and its problems. A node of an earlier release gives no answer.
+/// Returns the name of a node and its problems.
 async fn ask_node(explorer: &Explorer, node: &HostPort) -> Option<(String, Vec<String>)> {
     let (name, reporter) = explorer.lookup(node, DISK_REPORTER).await?;
     Some((name, reporter.problems().await.ok()?))

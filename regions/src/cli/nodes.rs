@@ -17,17 +17,10 @@ use crate::terminal::Printer;
 /// answer.
 pub(super) async fn list(client: &Client, first: &JsonStatus, printer: &mut Printer<'_>) -> Exit {
     let statuses = join_all(first.members.iter().map(|it| status_of(client, it))).await;
-    let rows = first.members.iter().zip(&statuses).map(|(member, own)| {
-        // A node of an earlier release reports no weights or releases, not even its own. So take
-        // these from any node that reports them.
-        let views = statuses.iter().flatten().flat_map(|it| &it.members);
-        let mut views = views.filter(|it| it.region == member.region && it.node == member.node);
-        row(
-            views.find(|it| it.weight.is_some()).unwrap_or(member),
-            own.as_ref(),
-        )
-    });
-    let mut rows: Vec<_> = rows.collect();
+    let rows = first.members.iter().zip(&statuses);
+    let mut rows: Vec<_> = rows
+        .map(|(member, own)| row(member, own.as_ref()))
+        .collect();
     rows.sort();
     let head = [
         "NODE", "ROLE", "RELEASE", "FORMAT", "WEIGHT", "RECORDS", "SHARDS",

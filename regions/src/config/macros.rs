@@ -2,8 +2,8 @@
 //! *row* declares one key of the configuration; `schema.rs` explains its syntax.
 
 /// Defines two structs for a section: the public struct with the values, and a struct of [`keys`]
-/// whose method `read` builds the public one. The rows after `also` are keys about stores, which `check`
-/// collects from all sections in the `Config` itself.
+/// whose method `read` builds the public one. The rows after `also` are keys about stores, which
+/// `check` collects from all sections in the `Config` itself.
 macro_rules! section {
     (
         $(#[$doc:meta])*

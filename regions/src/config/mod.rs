@@ -29,8 +29,8 @@
 //! home = ["us-east", "us-west"]             # in order of preference
 //! ```
 //!
-//! [The manual][keys] lists every key, its default and its bounds. [`Config::builder`] sets the same
-//! keys in Rust.
+//! [The manual][keys] lists every key, its default and its bounds. [`Config::builder`] sets the
+//! same keys in Rust.
 //!
 //! [keys]: https://docs.rs/crate/quorate/latest/source/docs/reference/configuration.md
 //!

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use super::problem_kind::ProblemKind;
 
 /// The configuration cannot be used. Nothing was started.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfigError {
     /// The file could not be read.
@@ -53,15 +53,6 @@ impl fmt::Display for ConfigError {
                 }
                 lines.try_for_each(|problem| write!(f, "\n{problem}"))
             }
-        }
-    }
-}
-
-impl std::error::Error for ConfigError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Read { source, .. } => Some(source),
-            Self::Invalid(_) => None,
         }
     }
 }

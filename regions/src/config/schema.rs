@@ -78,13 +78,13 @@ section! {
         /// [regions]: https://docs.rs/crate/quorate/latest/source/docs/operate/regions.md
         epochs_after: Option<Epoch> = { epoch, optional, example 1099511627776 },
         /// The loss that the cluster must survive, `"node"` or `"region"`. A file that does not
-        /// allow it is refused, and the [status](crate::operating::Status::problems) says when the running
-        /// cluster would not survive it. Without this key nothing is checked.
+        /// allow it is refused, and the [status](crate::operating::Status::problems) says when the
+        /// running cluster would not survive it. Without this key nothing is checked.
         survive: Option<SurvivalGoal> = { goal, optional },
         /// Whether the node accepts `quorate restore`.
         allow_restore: bool = { boolean, default true, example false },
-        /// A file with the roles of certificates and tokens, and with the revoked credentials. It is
-        /// read again when it changes.
+        /// A file with the roles of certificates and tokens, and with the revoked credentials. It
+        /// is read again when it changes.
         access_file: Option<PathBuf> = { path, optional, example "/etc/shop/access.toml" },
     }
 }

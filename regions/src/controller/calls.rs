@@ -11,8 +11,7 @@ use crate::lease::{
     Binding, ChangeOp, ChangeReply, ChangeRequest, CopyPage, Op, PageCopy, Request,
 };
 use crate::records::{ImportAnswer, ImportRequest};
-use crate::replica::{ProposeError, Replica};
-use crate::rpc::RegionError;
+use crate::replica::Replica;
 use quorate_protocol::controller::RecoveryAnswer;
 use quorate_protocol::controller::{ControllerEvent, ImportPurpose};
 
@@ -75,7 +74,7 @@ impl ControllerDriver {
     pub(super) fn ask_for_report(&self, region: RegionName) {
         let (remote, sender) = (self.regions.get(&region), self.sender.clone());
         tokio::spawn(erased(async move {
-            let report = remote?.report(REQUEST_TIMEOUT).await.ok()?;
+            let report = remote?.report(REQUEST_TIMEOUT).await?;
             let input = ControllerInput::Report(region, Box::new(report));
             sender.send(input).await.ok()
         }));
@@ -92,18 +91,14 @@ impl ControllerDriver {
         let sender = self.sender.clone();
         tokio::spawn(erased(async move {
             let answer = match remote {
-                _ if is_own => match replica.handle_records(import.request, IMPORT_TIMEOUT).await {
-                    Err(ProposeError::OldFormat) => Err(RegionError::OldFormat),
-                    answer => answer.map_err(|_| RegionError::NoAnswer),
-                },
+                _ if is_own => replica
+                    .handle_records(import.request, IMPORT_TIMEOUT)
+                    .await
+                    .ok(),
                 Some(remote) => remote.records(&import.request, IMPORT_TIMEOUT).await,
-                None => Err(RegionError::NoAnswer),
+                None => None,
             };
-            let answer = match answer {
-                Ok(answer) => ImportAnswer::Answered(answer),
-                Err(RegionError::OldFormat) => ImportAnswer::OldFormat,
-                Err(RegionError::NoAnswer) => ImportAnswer::Silent,
-            };
+            let answer = answer.map_or(ImportAnswer::Silent, ImportAnswer::Answered);
             let event = ControllerEvent::Imported(purpose, import.tag, answer);
             deliver(&sender, event).await;
         }));
@@ -117,8 +112,7 @@ impl ControllerDriver {
         tokio::spawn(erased(async move {
             let copied = async {
                 let request = ChangeRequest::Copy(copy.source_binding, copy.from);
-                let ChangeReply::Page(page, next) =
-                    remote?.change(&request, COPY_TIMEOUT).await.ok()?
+                let ChangeReply::Page(page, next) = remote?.change(&request, COPY_TIMEOUT).await?
                 else {
                     return None;
                 };

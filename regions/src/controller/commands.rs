@@ -61,8 +61,7 @@ impl ControllerDriver {
             } => self.send(contact, seq, request),
             Command::Reply { to, status } => {
                 // A node without records that has not joined a Raft group abstains from forming the
-                // region. It says so with an empty reply, which an earlier release treats as no
-                // answer.
+                // region. It says so with an empty reply.
                 let bytes = if self.keeps_records || status.formed.is_some() {
                     format::encode(FormatVersion::OLDEST, &status)
                 } else {

@@ -36,11 +36,6 @@ pub(super) fn log(note: ControllerNote) {
                 "the voters of this region may have lost log entries, because too many of them were started again at once; the region grants no lease until every old one has ended"
             );
         }
-        ControllerNote::RecoveryNeedsFormat => {
-            tracing::warn!(
-                "the recovery of this region waits, because it must import records and still writes format 1; start all of its voters, with the new release"
-            );
-        }
         ControllerNote::RecoveryEnds => {
             tracing::info!("the region ends its recovery, and grants leases again");
         }

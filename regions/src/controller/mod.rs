@@ -318,7 +318,6 @@ fn view_of(replica: &Replica) -> ReplicaView {
         raft_group: replica.group(),
         role: status.role,
         is_led: replica.is_led(),
-        format: replica.format_version(),
         is_contradicted: replica.is_contradicted(),
         doubted,
     }

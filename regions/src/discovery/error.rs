@@ -14,7 +14,7 @@ use crate::id::HostPort;
 /// The last good answer stays in use, and the lookup is repeated automatically.
 /// [`NoRecords`](Self::NoRecords) *is* an answer: the contacts stay as well, but are no longer
 /// listed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DiscoveryError {
     /// No resolver answered in time, or no DNS server runs at the resolvers' addresses.
@@ -128,5 +128,3 @@ impl fmt::Display for DiscoveryError {
         }
     }
 }
-
-impl std::error::Error for DiscoveryError {}

@@ -33,7 +33,8 @@ pub struct Gateway<S = ()> {
 }
 
 /// A mistake in the routes of a [`Gateway`]. Its text names the route, and says what to change.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the route {} cannot be served: {}", .path, .why)]
 pub struct GatewayError {
     path: String,
     why: String,
@@ -162,11 +163,3 @@ impl GatewayError {
         Self { path, why }
     }
 }
-
-impl fmt::Display for GatewayError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the route {} cannot be served: {}", self.path, self.why)
-    }
-}
-
-impl std::error::Error for GatewayError {}

@@ -115,9 +115,7 @@ impl HttpProblem {
             status @ 400..500 => Self::private(status, "refused", handled, text),
             // Do not make this text private. Private texts are logged, and logging each of these
             // refusals would add to the overload.
-            503 if text == CallError::Busy.to_string() => {
-                Self::new(503, "unavailable", handled, text)
-            }
+            503 if error.is_busy() => Self::new(503, "unavailable", handled, text),
             503 => Self::private(503, "unavailable", handled, text),
             _ => Self::internal(handled, text),
         }

@@ -1,7 +1,6 @@
 //! [`Target`]: the user behind a request, and the actor that this user reaches.
 
 use std::any::Any;
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
@@ -78,11 +77,7 @@ impl Target {
         hash.update(&(self.user.len() as u32).to_le_bytes());
         hash.update(self.user.as_bytes());
         hash.update(sent);
-        let mut key = "http:".to_owned();
-        for byte in hash.finish().as_ref() {
-            let _ = write!(key, "{byte:02x}");
-        }
-        key
+        format!("http:{}", hex::encode(hash.finish()))
     }
 
     pub(super) fn key(&self) -> Result<String, HttpProblem> {

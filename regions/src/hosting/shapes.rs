@@ -84,15 +84,6 @@ impl Shapes {
         types
     }
 
-    /// Guesses the shapes that the previous version of this program reads. If a list has several
-    /// shapes, its first shape is taken to be new and is left out.
-    pub(crate) fn before_upgrade(&self) -> Self {
-        let types = self.without_capabilities();
-        let older = |shapes: &[u64]| shapes[usize::from(shapes.len() > 1)..].to_vec();
-        let (states, arguments) = (older(&types.states), older(&types.arguments));
-        Self { states, arguments }
-    }
-
     /// Returns the shapes that this program saves.
     pub(crate) fn written(&self) -> Self {
         let mut written = self.without_capabilities();
@@ -192,19 +183,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_program_before_reads_all_types_but_the_changed_ones() {
+    fn a_capability_is_no_written_type() {
         let shapes = |states: &[u64], arguments: &[u64]| Shapes {
             states: states.to_vec(),
             arguments: arguments.to_vec(),
         };
-        assert_eq!(shapes(&[1], &[]).before_upgrade(), shapes(&[1], &[]));
-        assert_eq!(shapes(&[2, 1], &[5]).before_upgrade(), shapes(&[1], &[5]));
-        assert_eq!(shapes(&[], &[6, 5]).before_upgrade(), shapes(&[], &[5]));
         for types in [shapes(&[], &[]), shapes(&[1], &[])] {
             let node = types
                 .clone()
                 .with_stores([StoreName::Regions].iter(), |_| true);
-            assert_eq!([&node.before_upgrade(), &node.written()], [&types; 2]);
+            assert_eq!(node.written(), types);
         }
     }
 }

@@ -47,8 +47,8 @@ pub(crate) trait StateRows: BackupSource {
 
     fn of_actor(self: Arc<Self>) -> Arc<dyn RowStore>;
 
-    /// Notes a loaded state. The actor gets the state only after the returned future has completed.
-    fn note_load(self: Arc<Self>, state: Option<&StoredState>) -> Task<()>;
+    /// Notes a loaded state.
+    fn note_load(&self, state: Option<&StoredState>);
 
     /// Notes that a save begins. The returned function must be called when the save is confirmed,
     /// before the actor learns of the confirmation.
@@ -157,7 +157,7 @@ impl StateStore for LeaseStore {
             drop(guard);
             problems.note_singleton(state.as_ref());
             if let Some(rows) = rows {
-                rows.note_load(state.as_ref()).await;
+                rows.note_load(state.as_ref());
             }
             Ok(state)
         })

@@ -352,9 +352,8 @@ impl Connection {
         let directory = tokio::time::timeout(NODE_TIMEOUT, session.lookup(DIRECTORY)).await;
         let directory = directory.map_err(|_| silent("it does not answer"))?;
         let directory = directory.map_err(|_| silent("it has not joined yet"))?;
-        // A node of an earlier release does not know the message `votes`, so an error counts as
-        // yes.
-        let votes = directory.votes().timeout(NODE_TIMEOUT).await != Ok(false);
+        let votes = directory.votes().timeout(NODE_TIMEOUT).await;
+        let votes = votes.map_err(|_| silent("it does not answer"))?;
         let found = votes.then(|| (session, directory.clone()));
         *self.directory.lock() = found;
         Ok((directory, votes))

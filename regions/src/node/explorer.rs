@@ -7,7 +7,7 @@ use quorate::System;
 use quorate::remote::{ConnectError, ConnectOptions, HelloError};
 use tokio::sync::watch;
 
-use crate::certificates::{CertificatesError, Credentials, REFUSED_CREDENTIAL};
+use crate::certificates::{CertificatesError, Credentials};
 use crate::config::Config;
 use crate::discovery::Contacts;
 use crate::id::RegionName;
@@ -66,12 +66,14 @@ impl Explorer {
     pub(super) fn is_refusal(&self, error: &ReachError) -> bool {
         match error {
             ReachError::Connect(ConnectError::Refused { source, .. }) => {
-                matches!(source, HelloError::Denied { reason } if reason.starts_with(REFUSED_CREDENTIAL))
+                matches!(source, HelloError::Unauthorized { .. })
+                    || crate::upgrade::refuses_credential(source)
             }
-            ReachError::Connect(ConnectError::Untrusted { reason, .. }) => {
-                let has_other_secret = reason.contains("from an authority, or a secret");
+            ReachError::Connect(ConnectError::Untrusted {
+                is_unknown_issuer, ..
+            }) => {
                 self.valid_for() == Some(Duration::ZERO)
-                    || (has_other_secret && self.credentials.is_issued())
+                    || (*is_unknown_issuer && self.credentials.is_issued())
             }
             _ => false,
         }

@@ -80,11 +80,6 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// Returns a key's state as JSON, as rendered by the spec of the key's actor.
     fn view(&self, key: &str, record: &Record) -> Option<String>;
 
-    /// Returns whether this node's configuration confines the shard's data to certain regions.
-    fn is_confined(&self) -> bool {
-        false
-    }
-
     /// Returns whether other shards of the name may be in another database.
     fn has_several_databases(&self) -> bool {
         false

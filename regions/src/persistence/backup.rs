@@ -30,7 +30,7 @@ impl ShardRecords {
         passed: WallTime,
     ) -> Result<RecordPage, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        let mut page = if self.has_pages(&layout) {
+        let mut page = if layout.source.is_none() {
             let to = String::from(char::MAX).repeat(END_LETTERS);
             layout
                 .store
@@ -55,14 +55,14 @@ impl ShardRecords {
     /// Saves, in one batch, the records whose keys have no record yet. Returns the index in
     /// `records` and the expiry of each saved record.
     ///
-    /// Skips locked keys and blank records, and saves nothing during a move, before format 4, or
-    /// while a backup snapshot is open. The caller must handle the skipped records one by one.
+    /// Skips locked keys and blank records, and saves nothing during a move or while a backup
+    /// snapshot is open. The caller must handle the skipped records one by one.
     pub(crate) async fn insert_new(
         &self,
         records: &[(&str, &Record, Option<Duration>)],
     ) -> Result<Vec<(usize, Option<WallTime>)>, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        if records.is_empty() || !self.has_pages(&layout) {
+        if records.is_empty() || layout.source.is_some() {
             return Ok(Vec::new());
         }
         let guards: Vec<_> = records.iter().map(|it| self.locks.try_lock(it.0)).collect();
@@ -82,11 +82,7 @@ impl ShardRecords {
                 saves.push((key.to_owned(), Some(record)));
             }
         }
-        if layout
-            .marker
-            .as_ref()
-            .is_some_and(|it| it.store == StoreName::Regions)
-        {
+        if layout.marker.store == StoreName::Regions {
             layout.store.save_many(saves).await?;
         } else {
             // A database batches single saves by itself, and only single saves fill the columns
@@ -150,21 +146,17 @@ impl ShardRecords {
             is_reversed: false,
             limit: 1,
         };
-        self.has_pages(&layout)
+        layout.source.is_none()
             && layout
                 .store
                 .range(range)
                 .await
                 .is_ok_and(|it| it.is_everywhere)
     }
-
-    pub(super) fn has_pages(&self, layout: &StoreLayout) -> bool {
-        layout.marker.is_some() && layout.source.is_none() && self.backend.rows().is_ready()
-    }
 }
 
 /// Reads a page by listing its keys and loading each one. This replaces the read of a range during
-/// a move and before format 4.
+/// a move.
 async fn load_listed(layout: &StoreLayout, from: String) -> Result<RecordPage, SaveError> {
     let mut listed = layout.keys(&from, LISTED_KEYS).await?;
     // `next` becomes the page's `last`, which is inclusive, so that key must be loaded too.

@@ -66,7 +66,7 @@ pub(crate) use migration::{
 };
 #[cfg(all(feature = "cli", feature = "postgres"))]
 pub(crate) use postgres::DatabaseTrial;
-pub(crate) use quorum::QuorumStore;
+pub(crate) use quorum::{Gate, QuorumStore};
 #[cfg(feature = "admin")]
 pub(crate) use rows::restored_space;
 pub(crate) use rows::{LastRecord, LeaseRows, SingletonRows};

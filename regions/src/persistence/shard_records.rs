@@ -66,7 +66,7 @@ pub(super) enum StoreAccess {
 }
 
 impl ShardRecords {
-    /// Begins to open the records. `state` stores the shard's own state: its marker or its map.
+    /// Begins to open the records. `state` stores the shard's own state: its marker.
     pub(crate) fn open(state: Arc<dyn StateStore>, backend: Arc<dyn ShardBackend>) -> Arc<Self> {
         let (moves, requests) = mpsc::channel(1);
         let records = Arc::new(Self {
@@ -179,7 +179,7 @@ impl ShardRecords {
         let (_gate, layout) = self.enter().await?;
         let guard = self.locks.lock(key).await;
         let mut record = Some(record).filter(|it| !is_blank(it));
-        if let Some(unstamped) = record.take_if(|_| layout.marker.is_some()) {
+        if let Some(unstamped) = record.take() {
             let stamped = stamped(unstamped, self.backend.now().await, lifetime);
             record = Some(with_due_outbox(stamped, || {
                 self.backend.rows().earliest_time()
@@ -233,10 +233,7 @@ impl ShardRecords {
     /// Returns the shapes that a node needs to run this shard. It never waits.
     pub(crate) fn shapes(&self) -> Shapes {
         match self.access() {
-            StoreAccess::Open(it) => match &it.marker {
-                Some(marker) => marker.add_needs(it.shapes().into()),
-                None => it.shapes().into(),
-            },
+            StoreAccess::Open(it) => it.marker.add_needs(it.shapes().into()),
             _ => Shapes::default(),
         }
     }

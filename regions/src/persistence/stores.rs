@@ -2,16 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use futures_util::FutureExt;
 use quorate::durable::{SaveError, Storing};
 use serde::{Deserialize, Serialize};
-use tokio::sync::{OnceCell, Semaphore};
+use tokio::sync::Semaphore;
 
 use crate::config::{Config, PostgresConfig, StoreName};
-use crate::format::FormatVersion;
-use crate::id::{Epoch, ResourceId, Scope};
+use crate::id::{Epoch, ResourceId};
 use crate::mutations::Mutation;
 use crate::records::{Record, ShardTotals, ShardUsage, WallTime};
 
@@ -22,13 +19,6 @@ use super::rows::shard_of_rows;
 
 /// The most pages of rows that a node copies or deletes at once, to leave capacity for calls.
 const BACKGROUND_PAGES_MAX: usize = 8;
-/// The longest wait to learn whether all regions write format 4, which rows need.
-const FORMAT_WAIT: Duration = Duration::from_secs(1);
-/// The longest wait for the change to format 6, which takes a few rounds between the regions.
-const CALLS_WAIT: Duration = Duration::from_secs(3);
-/// The longest wait for format 6 before a named database is used. It is longer than `CALLS_WAIT`,
-/// because the cluster may still be forming.
-const DATABASES_WAIT: Duration = Duration::from_secs(8);
 
 /// Makes the databases of a simulated node.
 pub(crate) type DatabaseMaker =
@@ -49,9 +39,6 @@ pub(crate) struct Stores {
     /// The region and the name of this node, for error messages that may be shown on other nodes.
     pub(crate) node: String,
     pub(super) page_permits: Arc<Semaphore>,
-    /// Set when the wait for format 4 is over. Index 0 is for regional names, 1 for global ones.
-    format_waits: [OnceCell<()>; 2],
-    calls_waits: [OnceCell<()>; 2],
 }
 
 /// A store outside of the regions. [`Stores`] documents the methods.
@@ -108,8 +95,6 @@ impl Stores {
             databases,
             node: format!("{}/{}", config.node.region, config.node.name),
             page_permits: Arc::new(Semaphore::new(BACKGROUND_PAGES_MAX)),
-            format_waits: Default::default(),
-            calls_waits: Default::default(),
         })
     }
 
@@ -126,11 +111,7 @@ impl Stores {
         if *name == StoreName::Regions {
             return Ok(known.unwrap_or_default());
         }
-        let database = self.database(name)?;
-        if name.is_named() {
-            self.allow_databases(shard).await?;
-        }
-        database.claim(shard, epoch, known).await
+        self.database(name)?.claim(shard, epoch, known).await
     }
 
     /// Finds the database of a shard without a marker (P4). Named databases that are not `listed`
@@ -140,9 +121,6 @@ impl Stores {
         (number, shard): (usize, &ResourceId),
         listed: &[StoreName],
     ) -> Result<Option<StoreName>, SaveError> {
-        if !listed.is_empty() {
-            self.allow_databases(shard).await?;
-        }
         listed
             .iter()
             .try_for_each(|it| self.database(it).map(drop))?;
@@ -162,16 +140,14 @@ impl Stores {
     /// Returns the reason why a new shard that is meant for the database has no store yet. Such a
     /// shard waits to use the same store as the first shard of its name, which may be on another
     /// node.
-    pub(crate) async fn why_no_store(&self, shard: &ResourceId) -> SaveError {
-        let why = if self.regions.ready(shard).now_or_never().is_none() {
-            "a database needs format 2 in all regions; give all nodes the new release"
-        } else if let Ok(database) = self.database(&StoreName::Postgres)
+    pub(crate) async fn why_no_store(&self) -> SaveError {
+        if let Ok(database) = self.database(&StoreName::Postgres)
             && let Err(error) = database.check().await
         {
             return error;
-        } else {
-            "the first shard of the name has not opened its records yet; see `quorate status`"
-        };
+        }
+        let why =
+            "the first shard of the name has not opened its records yet; see `quorate status`";
         SaveError::Failed(why.into())
     }
 
@@ -243,50 +219,6 @@ impl Stores {
             }
         };
         Ok(usage.totals)
-    }
-
-    /// Waits up to `FORMAT_WAIT` until all regions write format 4, so that even the first save in a
-    /// new cluster can use rows. The wait happens once for each scope: if nodes of an older release
-    /// make it time out, later callers are not delayed.
-    pub(super) async fn await_format(&self, resource: &ResourceId) {
-        let wait = async || {
-            let _ = tokio::time::timeout(FORMAT_WAIT, self.regions.pages_ready(resource)).await;
-        };
-        let is_global = resource.scope == Scope::Global;
-        self.format_waits[usize::from(is_global)]
-            .get_or_init(wait)
-            .await;
-    }
-
-    /// Asks the regions to change to format 6, which durable calls need, and fails unless they have
-    /// changed. The wait happens once for each scope, so after a timeout later callers do not wait.
-    pub(super) async fn allow_calls(&self, resource: &ResourceId) -> Result<(), SaveError> {
-        let is_global = resource.scope == Scope::Global;
-        self.calls_waits[usize::from(is_global)]
-            .get_or_init(|| self.await_format_6(resource, CALLS_WAIT))
-            .await;
-        self.check_format_6(resource, "a durable call")
-    }
-
-    async fn allow_databases(&self, shard: &ResourceId) -> Result<(), SaveError> {
-        self.await_format_6(shard, DATABASES_WAIT).await;
-        self.check_format_6(shard, "a named database")
-    }
-
-    async fn await_format_6(&self, resource: &ResourceId, limit: Duration) {
-        let is_written = self.regions.watch_format(resource, FormatVersion::CALLS);
-        drop(tokio::time::timeout(limit, is_written.subscribe().wait_for(|it| *it)).await);
-    }
-
-    fn check_format_6(&self, resource: &ResourceId, feature: &str) -> Result<(), SaveError> {
-        let is_written = self.regions.watch_format(resource, FormatVersion::CALLS);
-        if !*is_written.borrow() {
-            return Err(SaveError::Failed(format!(
-                "{feature} needs format 6, to which the regions change once they all answer, and \
-                 all their nodes are upgraded; see `quorate nodes`"
-            )));
-        }
-        Ok(())
     }
 
     /// Returns each database that a shard of this node cannot use at present, with the reason.

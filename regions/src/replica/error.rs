@@ -13,10 +13,12 @@ use crate::id::{RaftId, RaftNode};
 use super::settings::RaftTimingError;
 
 /// Reasons why a data directory cannot be opened. An existing data file was not changed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenError {
     /// The directory or its file cannot be created, read or written.
+    #[error("the data directory {} cannot be used: {source}; let the user that runs this node create and write it, or set \
+                 node.data_dir to another place", .path.display())]
     NotUsable {
         /// The path of the directory.
         path: PathBuf,
@@ -24,11 +26,14 @@ pub enum OpenError {
         source: io::Error,
     },
     /// Another process has opened the directory, or this process has opened it already.
+    #[error("the data directory {} is in use by another process; stop that one, or give each node its own node.data_dir", .path.display())]
     InUse {
         /// The path of the directory.
         path: PathBuf,
     },
     /// The directory belongs to another node.
+    #[error("the data directory {} belongs to the {what} {found:?}, but this node is configured with \
+                 the {what} {expected:?}; set node.data_dir to this node's own directory, or start with an empty one as a new node", .path.display())]
     Foreign {
         /// The path of the directory.
         path: PathBuf,
@@ -40,6 +45,8 @@ pub enum OpenError {
         expected: String,
     },
     /// The directory has values in a format version that this release cannot read.
+    #[error("the data directory {} has values of format version {found}, and this release reads {} to {newest}; run the \
+                 release that wrote it, or move it away and start with an empty one: the node joins as a new one", .path.display(), FormatVersion::OLDEST)]
     OtherFormat {
         /// The path of the directory.
         path: PathBuf,
@@ -49,6 +56,7 @@ pub enum OpenError {
         newest: FormatVersion,
     },
     /// The contents of the directory are not valid.
+    #[error("the data directory {} is damaged ({what}); move it away and start with an empty one, and confirm the loss by `lost_group` if its region has no majority of voters without this node", .path.display())]
     Damaged {
         /// The path of the directory.
         path: PathBuf,
@@ -57,88 +65,23 @@ pub enum OpenError {
     },
 }
 
-impl fmt::Display for OpenError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotUsable { path, source } => write!(
-                f,
-                "the data directory {} cannot be used: {source}; let the user that runs this node create and write it, or set \
-                 node.data_dir to another place",
-                path.display()
-            ),
-            Self::InUse { path } => write!(
-                f,
-                "the data directory {} is in use by another process; stop that one, or give each node its own node.data_dir",
-                path.display()
-            ),
-            Self::Foreign {
-                path,
-                what,
-                found,
-                expected,
-            } => write!(
-                f,
-                "the data directory {} belongs to the {what} {found:?}, but this node is configured with \
-                 the {what} {expected:?}; set node.data_dir to this node's own directory, or start with an empty one as a new node",
-                path.display()
-            ),
-            Self::OtherFormat {
-                path,
-                found,
-                newest,
-            } => write!(
-                f,
-                "the data directory {} has values of format version {found}, and this release reads {} to {newest}; run the \
-                 release that wrote it, or move it away and start with an empty one: the node joins as a new one",
-                path.display(),
-                FormatVersion::OLDEST,
-            ),
-            Self::Damaged { path, what } => write!(
-                f,
-                "the data directory {} is damaged ({what}); move it away and start with an empty one, and confirm the loss by `lost_group` if its region has no majority of voters without this node",
-                path.display()
-            ),
-        }
-    }
-}
-
-impl std::error::Error for OpenError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::NotUsable { source, .. } => Some(source),
-            _ => None,
-        }
-    }
-}
-
 /// Reasons why a replica cannot start.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
     /// The region has not formed yet, as far as this data directory shows.
+    #[error("the replica cannot start because its region has not formed yet")]
     NotFormed,
     /// The Raft timing is not valid.
+    #[error("{0}")]
     Timing(RaftTimingError),
     /// The replica stopped while it started, most likely because its disk failed.
+    #[error("{0}")]
     Stopped(StopCause),
 }
 
-impl fmt::Display for StartError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotFormed => {
-                f.write_str("the replica cannot start because its region has not formed yet")
-            }
-            Self::Timing(error) => error.fmt(f),
-            Self::Stopped(cause) => cause.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for StartError {}
-
 /// Reasons why a proposal has failed, or why its result is not known.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ProposeError {
     /// This replica is not the leader; nothing was proposed. Ask the leader, if it is known.
@@ -161,9 +104,6 @@ pub enum ProposeError {
     Unknown,
     /// This replica has stopped. A proposal that it had accepted may still be applied.
     Stopped(StopCause),
-    /// The request needs a newer format version than the region or the sender writes. It has no
-    /// answer until their nodes are updated.
-    OldFormat,
 }
 
 impl fmt::Display for ProposeError {
@@ -196,9 +136,6 @@ impl fmt::Display for ProposeError {
             Self::Doubtful => f.write_str(
                 "the region may have lost log entries and is about to recover; try again later",
             ),
-            Self::OldFormat => {
-                f.write_str("the request needs a newer format version; update all nodes")
-            }
             Self::Unknown => {
                 f.write_str("the outcome of the proposal is not known: it may be applied later")
             }
@@ -207,11 +144,9 @@ impl fmt::Display for ProposeError {
     }
 }
 
-impl std::error::Error for ProposeError {}
-
 /// Reasons why a change of the group's replicas, or a linearizable read, failed. Every such request
 /// may be repeated as it was.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RaftGroupError {
     /// This replica is not the leader; nothing changed. Ask the leader, if it is known.
@@ -254,5 +189,3 @@ impl fmt::Display for RaftGroupError {
         }
     }
 }
-
-impl std::error::Error for RaftGroupError {}

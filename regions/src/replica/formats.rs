@@ -24,11 +24,11 @@ struct KnownVersions {
 }
 
 impl Formats {
-    /// Starts with the newest version that the replica has on disk.
+    /// Starts with the newest version that the replica has on disk, and at least with the baseline.
     pub(super) fn new(on_disk: FormatVersion) -> Self {
         Self {
             state: Mutex::new(KnownVersions {
-                written: on_disk,
+                written: on_disk.max(FormatVersion::BASELINE),
                 known: BTreeMap::new(),
             }),
         }
@@ -82,7 +82,7 @@ mod tests {
 
     #[test]
     fn the_leader_changes_when_all_that_answer_and_all_voters_know_the_version() {
-        let (old, new) = (FormatVersion::OLDEST, FormatVersion::next());
+        let (old, new) = (FormatVersion::BASELINE, FormatVersion::next());
         let formats = Formats::new(old);
         let change = || formats.change(new, [RaftId(2), RaftId(3)].into_iter());
         formats.note(RaftId(2), new);

@@ -34,6 +34,7 @@ use super::requests::{ProposalQueue, RecordQueue};
 use super::settings::{RaftTiming, RaftTimingError};
 use super::status::{self, ReplicaStatus};
 use super::transport::{RaftTransport, RpcKind};
+use super::upgrade::FormatNudge;
 use super::voter_changes;
 use quorate_protocol::controller::{Role, StopCause};
 
@@ -66,6 +67,7 @@ pub(super) struct ReplicaInner {
     pub(super) leads_since: Mutex<Option<(u64, std::time::Instant)>>,
     /// Locked while a learner is added, because openraft refuses a second change meanwhile.
     pub(super) adding: tokio::sync::Mutex<()>,
+    pub(super) nudge: FormatNudge,
     path: PathBuf,
     owner: DataDirOwner,
     process: ProcessId,
@@ -235,6 +237,7 @@ impl Replica {
             doubts,
             leads_since: Mutex::default(),
             adding: tokio::sync::Mutex::default(),
+            nudge: FormatNudge::default(),
             path,
             owner,
             process,
@@ -439,6 +442,7 @@ impl Replica {
         if kind == RpcKind::Lease {
             return self.handle_relayed(bytes).await;
         }
+        self.notice_old_leader(kind, bytes);
         quietly(self.inner.rpc_server.handle(kind, bytes)).await
     }
 

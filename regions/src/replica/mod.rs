@@ -14,6 +14,7 @@
 //! - `doubts`: the replicas that may have lost entries.
 //! - `transport`, `memory_network`: the interface for calls, and its implementation for tests.
 //! - `settings`, `error`: the timing of the Raft group, and the errors.
+//! - `upgrade`: old snapshots, and the messages of a leader that writes an old format.
 //!
 //! A replica keeps these rules of the lease protocol:
 //!
@@ -45,6 +46,7 @@ mod requests;
 mod settings;
 mod status;
 mod transport;
+mod upgrade;
 mod voter_changes;
 mod voters;
 

@@ -6,6 +6,8 @@ use std::io;
 use crate::format::{self, FormatVersion};
 use crate::lease::{Acceptor, ApplyTimes, ChangeState, Decision, Op, Outcome, Request, Time};
 
+use super::upgrade;
+
 /// The replicated acceptor and the apply times of this replica. Only the acceptor is part of a
 /// snapshot.
 #[derive(Default)]
@@ -29,22 +31,15 @@ impl RegionState {
 
     /// Encodes an acceptor for a snapshot.
     pub(super) fn snapshot(version: FormatVersion, acceptor: &Acceptor) -> io::Result<Vec<u8>> {
-        let encoded = if version < FormatVersion::CHANGES {
-            format::encode(version, acceptor)
-        } else {
-            format::encode(version, &(acceptor, acceptor.change_state()))
-        };
-        encoded.map_err(io::Error::other)
+        format::encode(version, &(acceptor, acceptor.change_state())).map_err(io::Error::other)
     }
 
     /// Restores the state from a snapshot. All of its grants count as applied `now`.
     pub(super) fn restore(bytes: &[u8], now: Time) -> io::Result<Self> {
-        let decoded = if format::version(bytes).is_ok_and(|it| it < FormatVersion::CHANGES) {
-            format::decode(bytes).map(|(_, acceptor)| acceptor)
-        } else {
-            let decoded = format::decode::<(Acceptor, ChangeState)>(bytes);
-            decoded.map(|(_, (acceptor, changes))| acceptor.with_change_state(changes))
-        };
+        let decoded = upgrade::read_old_snapshot(bytes).unwrap_or_else(|| {
+            let (_, (acceptor, changes)) = format::decode::<(Acceptor, ChangeState)>(bytes)?;
+            Ok(acceptor.with_change_state(changes))
+        });
         let acceptor: Acceptor = decoded.map_err(|error| {
             io::Error::new(
                 io::ErrorKind::InvalidData,

@@ -1,6 +1,5 @@
 //! The timing of a region's Raft group, and the settings of its engine, openraft.
 
-use std::fmt;
 use std::time::Duration;
 
 use openraft::{Config, SnapshotPolicy};
@@ -133,12 +132,17 @@ fn millis(span: Duration) -> u64 {
 }
 
 /// Reasons why a Raft timing is not valid.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RaftTimingError {
     /// The heartbeat interval is shorter than 10 ms.
+    #[error("a Raft heartbeat of {0:?} is too short; use at least 10ms")]
     HeartbeatTooShort(Duration),
     /// One lost heartbeat would start an election.
+    #[error(
+        "a Raft election timeout of {election_min:?} is too short for a heartbeat of {heartbeat:?}; use at least twice the \
+                 heartbeat"
+    )]
     ElectionTooShort {
         /// The heartbeat interval.
         heartbeat: Duration,
@@ -146,6 +150,9 @@ pub enum RaftTimingError {
         election_min: Duration,
     },
     /// The longest election timeout is not above the shortest.
+    #[error(
+        "the longest Raft election timeout, {election_max:?}, must be above the shortest, {election_min:?}"
+    )]
     ElectionEmpty {
         /// The shortest election timeout.
         election_min: Duration,
@@ -153,46 +160,12 @@ pub enum RaftTimingError {
         election_max: Duration,
     },
     /// The number of entries between two snapshots is 0.
+    #[error("the number of entries between two Raft snapshots is 0; use at least 1")]
     NoSnapshots,
     /// The engine refuses the timing for this reason.
+    #[error("the Raft timing is not valid: {0}")]
     Engine(String),
 }
-
-impl fmt::Display for RaftTimingError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::HeartbeatTooShort(found) => {
-                write!(
-                    f,
-                    "a Raft heartbeat of {found:?} is too short; use at least 10ms"
-                )
-            }
-            Self::ElectionTooShort {
-                heartbeat,
-                election_min,
-            } => write!(
-                f,
-                "a Raft election timeout of {election_min:?} is too short for a heartbeat of {heartbeat:?}; use at least twice the \
-                 heartbeat"
-            ),
-            Self::ElectionEmpty {
-                election_min,
-                election_max,
-            } => {
-                write!(
-                    f,
-                    "the longest Raft election timeout, {election_max:?}, must be above the shortest, {election_min:?}"
-                )
-            }
-            Self::NoSnapshots => {
-                f.write_str("the number of entries between two Raft snapshots is 0; use at least 1")
-            }
-            Self::Engine(reason) => write!(f, "the Raft timing is not valid: {reason}"),
-        }
-    }
-}
-
-impl std::error::Error for RaftTimingError {}
 
 #[cfg(test)]
 mod tests {

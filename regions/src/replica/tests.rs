@@ -13,17 +13,10 @@ use openraft::vote::RaftLeaderIdExt;
 use redb::backends::InMemoryBackend;
 use redb::{BackendError, Database, StorageBackend};
 
-use crate::format::FormatVersion;
 use crate::formation::{FormationState, FormedGroup};
-use crate::id::{
-    Ballot, ConfigVersion, Epoch, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId,
-    StoreGeneration,
-};
-use crate::lease::{
-    Binding, Drift, Op, OpKind, RegionSet, Request, RequestKind, SaveLabel, Seq, State, Time,
-};
+use crate::id::{ConfigVersion, NodeName, ProcessId, RaftGroupId, RegionName};
+use crate::lease::{Binding, Op, OpKind, Time};
 use crate::os::disk::CheckedDatabase;
-use crate::records::{MARKER_SHAPE, RecordOp, RecordRequest, ShardOp, format_proof};
 
 use super::disk::{DiskKey, Write};
 use super::raft::Vote;
@@ -260,83 +253,4 @@ async fn a_log_with_a_hole_is_refused() {
         .err()
         .expect("the log has a hole");
     assert!(matches!(error, OpenError::Damaged { .. }), "{error}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_message_in_an_old_format_gets_no_promise_of_data_that_its_sender_cannot_read() {
-    let replica = start_single_replica(&Faults::default()).await;
-    let propose = |kind| replica.propose(vec![Op { kind, ..op() }], TIMEOUT);
-    let (region, term) = (owner().region, Duration::from_secs(4));
-    let resource = ResourceId::membership(region.clone(), &owner().node);
-    let config = RegionSet::local(region.clone(), RaftGroupId(1), Drift::DEFAULT, term);
-    let generation = StoreGeneration(1);
-    let (ballot, lock_delay) = (Ballot(1), Duration::ZERO);
-    let claim = OpKind::Claim {
-        resource: resource.clone(),
-        ballot,
-        term,
-        lock_delay,
-        evidence: None,
-    };
-    for kind in [
-        OpKind::Form {
-            region,
-            config,
-            generation,
-        },
-        claim,
-    ] {
-        propose(kind).await.expect("it leads");
-    }
-    let kind = RequestKind::Prepare {
-        resource: resource.clone(),
-        ballot,
-    };
-    let prepare = [Request {
-        binding: op().binding,
-        process: ProcessId(2),
-        seq: Seq(1),
-        kind,
-    }];
-    for (version, shape) in [(1, 0), (2, MARKER_SHAPE)] {
-        let save = OpKind::Save {
-            resource: resource.clone(),
-            label: SaveLabel {
-                epoch: Epoch(1),
-                version,
-            },
-            state: Some(State {
-                shape,
-                bytes: "x".into(),
-            }),
-        };
-        propose(save).await.expect("it leads");
-        for format in [FormatVersion::OLDEST, FormatVersion::RECORDS] {
-            let answers = replica.handle_requests(format, &prepare, TIMEOUT).await;
-            let is_barred = shape == MARKER_SHAPE && format == FormatVersion::OLDEST;
-            let error = answers.expect("it leads").remove(0).err();
-            assert_eq!(error, is_barred.then_some(ProposeError::OldFormat));
-        }
-    }
-    let mut prepare = prepare;
-    let resource = ResourceId::global(resource.name);
-    prepare[0].kind = RequestKind::Prepare { resource, ballot };
-    let is_barred = async |format| {
-        let answers = replica.handle_requests(format, &prepare, TIMEOUT).await;
-        answers.expect("it leads")[0].is_err()
-    };
-    assert!(!is_barred(FormatVersion::CHANGES).await);
-    let proof = RecordRequest {
-        binding: op().binding,
-        ops: vec![RecordOp::Write(
-            format_proof(FormatVersion::PAGES),
-            Epoch(1),
-            ShardOp::Open(0),
-        )],
-    };
-    replica
-        .handle_records(proof, TIMEOUT)
-        .await
-        .expect("it leads");
-    assert!(is_barred(FormatVersion::CHANGES).await && !is_barred(FormatVersion::PAGES).await);
 }

@@ -4,7 +4,6 @@
 //! repeated calls are harmless. The transport must protect the bytes against corruption, by TLS or
 //! a checksum.
 
-use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
@@ -63,28 +62,19 @@ impl RpcKind {
 }
 
 /// Reasons why a call has no answer. In each case the target may have handled it or not.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TransportError {
     /// The target cannot be reached now. The caller backs off.
+    #[error("the replica cannot be reached")]
     Unreachable,
     /// There was no answer within the time limit.
+    #[error("the replica did not answer in time")]
     TimedOut,
     /// The connection broke. The next call may succeed.
+    #[error("the connection to the replica broke")]
     Broken,
 }
-
-impl fmt::Display for TransportError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Unreachable => "the replica cannot be reached",
-            Self::TimedOut => "the replica did not answer in time",
-            Self::Broken => "the connection to the replica broke",
-        })
-    }
-}
-
-impl std::error::Error for TransportError {}
 
 /// The future of a [`RaftTransport`]'s answer.
 pub type RpcFuture = Pin<Box<dyn Future<Output = Result<Vec<u8>, TransportError>> + Send>>;

@@ -9,14 +9,12 @@ use openraft::errors::{ClientWriteError, RaftError};
 use openraft::metrics::RaftServerMetrics;
 use openraft::{ChangeMembers, Instant, Precondition, ServerState};
 
-use crate::format::FormatVersion;
 use crate::id::{RaftId, RaftNode};
 use crate::lease::{VoterRow, majority};
 
 use super::error::RaftGroupError;
 use super::handle::{Replica, ReplicaInner, stop_cause};
 use super::raft::{Raft, Types, quietly};
-use super::requests::change_format;
 use super::voters::{self, VoterChange};
 use quorate_protocol::controller::Role;
 
@@ -49,24 +47,6 @@ impl Replica {
             return Err(RaftGroupError::Busy);
         }
         Ok(RaftId::assigned(written.log_id.index))
-    }
-
-    /// As [`assign_id`](Self::assign_id), for a thin replica, which keeps no records. Returns
-    /// `None` while a node of the region has an older release, which would mistake a thin replica
-    /// for one with records.
-    ///
-    /// The log entry that assigns the id is in format 5, so no node with such a release can be
-    /// elected afterwards (K19).
-    pub(crate) async fn assign_thin_id(
-        &self,
-        timeout: Duration,
-    ) -> Result<Option<RaftId>, RaftGroupError> {
-        let needed = FormatVersion::THIN_REPLICAS;
-        change_format(&self.inner.raft, self.inner.writer.formats(), needed);
-        if self.format_version() < needed {
-            return Ok(None);
-        }
-        Ok(Some(self.assign_id(timeout).await?.thin()))
     }
 
     /// Makes the replica `id` a learner. Once it has caught up, makes it a voter if the group has

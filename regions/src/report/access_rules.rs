@@ -16,12 +16,12 @@ const ABSENT_NAMES_MAX: usize = 8;
 /// Returns a sentence for each way in which nodes differ from the most common access file. A
 /// cluster without any such file has nothing to compare.
 pub(crate) fn other_rules(notes: &BTreeMap<MemberName, MemberNote>) -> Vec<String> {
-    let mut nodes: BTreeMap<Option<AccessRules>, Vec<String>> = BTreeMap::new();
+    let mut nodes: BTreeMap<AccessRules, Vec<String>> = BTreeMap::new();
     for (node, note) in notes {
         let same = nodes.entry(note.access_rules()).or_default();
         same.push(node.to_string());
     }
-    let files = (nodes.iter()).filter(|(rules, _)| matches!(rules, Some(AccessRules::File(_))));
+    let files = (nodes.iter()).filter(|(rules, _)| matches!(rules, AccessRules::File(_)));
     let Some((common, with_common)) = files.max_by_key(|(_, nodes)| nodes.len()) else {
         return Vec::new();
     };
@@ -30,18 +30,15 @@ pub(crate) fn other_rules(notes: &BTreeMap<MemberName, MemberNote>) -> Vec<Strin
     let sentences = others.filter_map(|(rules, nodes)| {
         let nodes = nodes.join(", ");
         Some(match rules {
-            None => format!(
-                "the release of {nodes} is too old to share revocations, or to compare its access file; keep the same file on all nodes, and complete the upgrade"
-            ),
-            Some(AccessRules::NoFile) => format!(
+            AccessRules::NoFile => format!(
                 "there is no access file on {nodes}, but {example} has one; set cluster.access_file on all nodes"
             ),
-            Some(AccessRules::File(_)) => format!(
+            AccessRules::File(_) => format!(
                 "the access file of {nodes} has other rules than that of {example}; give all nodes the same file"
             ),
             // Such a node reports the problem with its empty file itself, so it needs no sentence
             // here.
-            Some(AccessRules::Unknown) => return None,
+            AccessRules::Unknown => return None,
         })
     });
     sentences.collect()
@@ -67,22 +64,4 @@ pub(crate) fn absent_revocations(table: &RevocationTable, live: &BTreeSet<String
         )
     });
     sentences.take(ABSENT_NAMES_MAX).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_of_an_earlier_release_is_named_only_beside_an_access_file() {
-        let sentences = |rules| {
-            let mut note = MemberNote::new([0; 4]);
-            note.set_access(rules, 0);
-            let notes = [("east/a", note), ("east/b", MemberNote::default())];
-            other_rules(&notes.map(|(node, it)| (node.parse().unwrap(), it)).into())
-        };
-        assert_eq!(sentences(AccessRules::NoFile), [""; 0]);
-        let named = sentences(AccessRules::File(7));
-        assert!(matches!(&named[..], [it] if it.starts_with("the release of east/b is too old")));
-    }
 }

@@ -21,7 +21,7 @@ pub(crate) const FAILURES_MIN: u32 = 5;
 /// again, and then no later success would clear it.
 const FAILURE_LASTS: Duration = Duration::from_mins(1);
 /// The words with which the status refers to a reminder that delivers the answer of an effect.
-pub(super) const ANSWER: &str = "the answer of an effect";
+const ANSWER: &str = "the answer of an effect";
 /// A workflow reports a problem through the name of its reminder. If the workflow has stalled, the
 /// name is this prefix followed by the reason. If a call is overdue, the name is `OVERDUE_CALL`
 /// followed by the name of the step.
@@ -117,6 +117,8 @@ pub(crate) struct Finding {
     /// One of the keys, and what is known about its problem.
     pub(crate) key: String,
     pub(crate) detail: String,
+    /// The kind of work that the detail describes, if it describes any.
+    pub(crate) work: Option<WaitingKind>,
     pub(crate) count: usize,
     /// For `WorkWaits`, the time (in milliseconds since 1970) since which the work of `key` has
     /// waited. It is 0 for other kinds of problems.
@@ -132,12 +134,14 @@ pub(crate) struct ProblemTable {
     next_reminders: HashMap<String, (WallTime, WallTime)>,
     /// The same reminders, ordered by the time from which they count as late, each with its
     /// description for the status.
-    by_lateness: BTreeMap<(WallTime, String), String>,
+    by_lateness: BTreeMap<(WallTime, String), Noted>,
     pub(crate) waiting: WaitingTable,
 }
 
+#[derive(Default)]
 struct Noted {
     detail: String,
+    work: Option<WaitingKind>,
     until: Option<WallTime>,
 }
 
@@ -145,7 +149,14 @@ impl ProblemTable {
     /// Notes a problem that lasts until it is noted again with `None`, or its key is deleted.
     pub(crate) fn set(&mut self, kind: ActorProblem, key: &str, detail: Option<String>) {
         match detail {
-            Some(detail) => self.insert(kind, key, detail, None),
+            Some(detail) => self.insert(
+                kind,
+                key,
+                Noted {
+                    detail,
+                    ..Noted::default()
+                },
+            ),
             None => self.remove(kind, key),
         }
     }
@@ -158,15 +169,22 @@ impl ProblemTable {
         key: &str,
         why: String,
     ) {
-        self.insert(kind, key, why, Some(now.after(FAILURE_LASTS)));
+        let noted = Noted {
+            detail: why,
+            work: None,
+            until: Some(now.after(FAILURE_LASTS)),
+        };
+        self.insert(kind, key, noted);
     }
 
     /// Notes the reminders that the actor of a key has loaded or saved.
     pub(crate) fn note_reminders(&mut self, now: WallTime, key: &str, reminders: &[ReminderFacts]) {
         use ActorProblem::{ReminderCrashes, ReminderFails, ReminderUnreadable};
         for kind in [ReminderCrashes, ReminderFails, ReminderUnreadable] {
-            let found = reminders.iter().find(|it| problem_of(it) == Some(kind));
-            self.set(kind, key, found.map(phrase));
+            match reminders.iter().find(|it| problem_of(it) == Some(kind)) {
+                Some(found) => self.insert(kind, key, Noted::of(found)),
+                None => self.remove(kind, key),
+            }
         }
         for (kind, start) in [
             (ActorProblem::WorkflowStalled, STALLED_WORKFLOW),
@@ -188,7 +206,8 @@ impl ProblemTable {
             // not the fault of its actor.
             let late_at = due.max(now).after(LATE_AFTER);
             self.next_reminders.insert(key.to_owned(), (due, late_at));
-            self.by_lateness.insert((late_at, key.into()), phrase(next));
+            self.by_lateness
+                .insert((late_at, key.into()), Noted::of(next));
         }
     }
 
@@ -268,13 +287,13 @@ impl ProblemTable {
                 kind == ActorProblem::StartFails && unknown.is_some_and(|it| it.contains_key(key))
             };
             let keys = keys.iter().filter(|(key, _)| !is_explained(key));
-            Finding::of(kind, keys.map(|(key, noted)| (key, &noted.detail)))
+            Finding::of(kind, keys)
         });
         let late = self
             .by_lateness
             .iter()
             .take_while(|((at, _), _)| *at <= now);
-        let late = late.take(KEYS_MAX).map(|((_, key), text)| (key, text));
+        let late = late.take(KEYS_MAX).map(|((_, key), noted)| (key, noted));
         let late = Finding::of(ActorProblem::ReminderLate, late);
         noted.chain(late).chain(self.oldest_work(now)).collect()
     }
@@ -303,6 +322,7 @@ impl ProblemTable {
             kind: ActorProblem::WorkWaits,
             key: key.to_owned(),
             detail,
+            work: Some(kind),
             count: keys.len(),
             since,
         })
@@ -326,10 +346,10 @@ impl ProblemTable {
         }
     }
 
-    fn insert(&mut self, kind: ActorProblem, key: &str, detail: String, until: Option<WallTime>) {
+    fn insert(&mut self, kind: ActorProblem, key: &str, noted: Noted) {
         let keys = self.noted.entry(kind).or_default();
         if keys.len() < KEYS_MAX || keys.contains_key(key) {
-            keys.insert(key.to_owned(), Noted { detail, until });
+            keys.insert(key.to_owned(), noted);
         }
     }
 
@@ -354,24 +374,32 @@ fn problem_of(reminder: &ReminderFacts) -> Option<ActorProblem> {
     }
 }
 
-fn phrase(reminder @ ReminderFacts { name, method, .. }: &ReminderFacts) -> String {
-    if reminder.is_answer() {
-        format!("{ANSWER} for the method `{method}`")
-    } else {
-        format!("the reminder {name:?} for the method `{method}`")
+impl Noted {
+    fn of(reminder @ ReminderFacts { name, method, .. }: &ReminderFacts) -> Self {
+        let work = reminder.is_answer().then_some(WaitingKind::Answer);
+        let detail = match work {
+            Some(_) => format!("{ANSWER} for the method `{method}`"),
+            None => format!("the reminder {name:?} for the method `{method}`"),
+        };
+        Self {
+            detail,
+            work,
+            until: None,
+        }
     }
 }
 
 impl Finding {
     fn of<'a>(
         kind: ActorProblem,
-        mut keys: impl Iterator<Item = (&'a String, &'a String)>,
+        mut keys: impl Iterator<Item = (&'a String, &'a Noted)>,
     ) -> Option<Self> {
-        let (key, detail) = keys.next()?;
+        let (key, noted) = keys.next()?;
         Some(Self {
             kind,
             key: key.clone(),
-            detail: detail.clone(),
+            detail: noted.detail.clone(),
+            work: noted.work,
             count: 1 + keys.count(),
             since: 0,
         })

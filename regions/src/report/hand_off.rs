@@ -1,7 +1,5 @@
 //! The public types of a hand-off, which moves a singleton to another node on purpose.
 
-use std::fmt;
-
 use crate::id::{Epoch, NodeName, RegionName};
 
 /// The destination of a hand-off.
@@ -44,23 +42,37 @@ pub struct HandedOff {
 }
 
 /// Reasons why a hand-off failed. In each case at most one instance of the singleton acts.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum HandOffError {
     /// This node has no singleton of this name. Nothing changed.
+    #[error(
+        "no singleton {0:?} is registered on this node; register it with `ClusterBuilder::singleton` or `follow`"
+    )]
     Unknown(String),
     /// The present holder is not known. Nothing changed; try again later.
+    #[error("the node that runs the singleton is not known at the moment; try again shortly")]
     NotHeld,
     /// The target region is not one of the singleton's home regions, or has no live node that can
     /// run it and read its saved state. Nothing changed.
+    #[error(
+        "no live node of region {0} can run the singleton; choose one of its home regions that has a live node whose program reads its saved state"
+    )]
     NoTarget(String),
     /// The singleton is already being handed off or stopped. This request changed nothing.
+    #[error("the singleton is already being handed off or stopped; wait until that has ended")]
     Busy,
     /// The target did not confirm in time that the singleton runs there. The holder may have
     /// stopped its actor; then the next node that wins the lease starts it.
+    #[error(
+        "the target did not confirm the hand-off in time; see `status` for the node that runs the singleton now"
+    )]
     Unconfirmed,
     /// The actor was killed after its `shutdown` time, but its handler does not yield. The holder
     /// keeps the lease, and no instance runs, until the handler returns or that process ends.
+    #[error(
+        "the singleton cannot stop, because a handler does not yield; restart the node that holds it"
+    )]
     Stuck,
 }
 
@@ -87,24 +99,3 @@ impl HandOffError {
         }
     }
 }
-
-impl fmt::Display for HandOffError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unknown(name) => write!(f, "no singleton {name:?} is registered on this node; register it with `ClusterBuilder::singleton` or `follow`"),
-            Self::NotHeld => f.write_str("the node that runs the singleton is not known at the moment; try again shortly"),
-            Self::NoTarget(region) => {
-                write!(f, "no live node of region {region} can run the singleton; choose one of its home regions that has a live node whose program reads its saved state")
-            }
-            Self::Busy => f.write_str("the singleton is already being handed off or stopped; wait until that has ended"),
-            Self::Unconfirmed => f.write_str(
-                "the target did not confirm the hand-off in time; see `status` for the node that runs the singleton now",
-            ),
-            Self::Stuck => f.write_str(
-                "the singleton cannot stop, because a handler does not yield; restart the node that holds it",
-            ),
-        }
-    }
-}
-
-impl std::error::Error for HandOffError {}

@@ -9,6 +9,7 @@ use crate::access::AccessRules;
 use crate::config::COMMON_SECTIONS;
 use crate::format::{self, FormatVersion};
 use crate::id::{MemberName, hash};
+use crate::upgrade;
 
 /// The maximum number of problems that a node publishes. `PROBLEM_BYTES_MAX` limits the text of
 /// each.
@@ -16,8 +17,8 @@ const PROBLEMS_MAX: usize = 4;
 const PROBLEM_BYTES_MAX: usize = 400;
 
 /// The position of the digest of the access rules in [`MemberNote::settings`]. This digest and the
-/// values after it are appended to that list instead of having fields, because earlier releases
-/// ignore extra numbers but could not decode a note with an extra field.
+/// values after it are appended to that list instead of having fields, because the previous release
+/// ignores extra numbers but could not decode a note with an extra field.
 const RULES_AT: usize = COMMON_SECTIONS.len();
 const REVOCATIONS_AT: usize = RULES_AT + 1;
 /// The position of the count of names that the node's program can run. A digest of each of those
@@ -73,13 +74,13 @@ impl MemberNote {
         listed.is_none_or(|digests| digests.contains(&name_digest(name)))
     }
 
-    /// Returns the node's access rules; `None` if its release does not publish them.
-    pub(crate) fn access_rules(&self) -> Option<AccessRules> {
-        Some(match *self.settings.get(RULES_AT)? {
-            0 => AccessRules::NoFile,
-            1 => AccessRules::Unknown,
-            digest => AccessRules::File(digest),
-        })
+    /// Returns the node's access rules.
+    pub(crate) fn access_rules(&self) -> AccessRules {
+        match self.settings.get(RULES_AT) {
+            Some(0) => AccessRules::NoFile,
+            Some(1) | None => AccessRules::Unknown,
+            Some(digest) => AccessRules::File(*digest),
+        }
     }
 
     /// Returns the digest of the node's table of revocations; `None` if it has no such list.
@@ -104,12 +105,6 @@ impl MemberNote {
     #[cfg(feature = "admin")]
     pub(crate) fn release(&self) -> Option<String> {
         Some(self.release.clone()).filter(|it| !it.is_empty())
-    }
-
-    /// Returns whether the node runs a release before 0.1.3, which does not spread shards in even
-    /// shares. Those releases all report their version as 0.1.0, or report none.
-    pub(crate) fn is_before_even_shares(&self) -> bool {
-        matches!(&*self.release, "" | "0.1.0")
     }
 
     /// Replaces the problems. Returns whether they have changed.
@@ -143,7 +138,8 @@ fn name_digest(name: &str) -> u64 {
 /// Returns a sentence for each node whose settings in one of the common sections differ from those
 /// of most nodes with the same release.
 pub(crate) fn other_settings(notes: &BTreeMap<MemberName, MemberNote>) -> Vec<String> {
-    let mut sentences = Vec::new();
+    let releases = notes.iter().map(|(node, note)| (node, &*note.release));
+    let mut sentences = Vec::from_iter(upgrade::too_old(&releases.collect()));
     for (section, name) in COMMON_SECTIONS.iter().enumerate() {
         let digest = |note: &MemberNote| Some((note.release.clone(), *note.settings.get(section)?));
         let mut counts: BTreeMap<(String, u64), usize> = BTreeMap::new();

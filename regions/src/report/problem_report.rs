@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate::host::hides_keys_of;
 
-use super::actor_problems::{ANSWER, ActorProblem, FAILURES_MIN, Finding};
+use quorate::host::WaitingKind;
+
+use super::actor_problems::{ActorProblem, FAILURES_MIN, Finding};
 use super::metrics;
 use crate::id::hash;
 
@@ -109,7 +111,8 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
     let detail = printable(&shortened(&finding.detail, DETAIL_CHARS_MAX));
     // Do not suggest cancelling a reminder that delivers the answer of an effect, because that
     // would lose the answer.
-    let has_commands = matches!(subject, Subject::Keys(_)) && !detail.starts_with(ANSWER);
+    let has_commands =
+        matches!(subject, Subject::Keys(_)) && finding.work != Some(WaitingKind::Answer);
     let commands = |text| if has_commands { text } else { "" };
     let others = if finding.count > 1 { " and others" } else { "" };
     let actor = match subject {
@@ -154,12 +157,8 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ActorProblem::EntriesFail => format!(
             "the store keeps failing for the entries of {name}, so their reads and saves may fail: {detail}; check the disks of the regions, or the database"
         ),
-        ActorProblem::Undelivered if finding.detail.starts_with("the effect ") => format!(
-            "{actor} keeps an effect until it succeeds or you use `quorate drop-message`: {}",
-            printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
-        ),
         ActorProblem::Undelivered => format!(
-            "{actor} keeps a message until you mend its receiver or use `quorate drop-message`: {}",
+            "{actor} keeps a message or an effect until it succeeds or you use `quorate drop-message`: {}",
             printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
         ),
         ActorProblem::WorkflowStalled => format!(
@@ -191,7 +190,7 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ),
         ActorProblem::WorkWaits => format!(
             "{actor} has {detail} that has waited for more than a minute; `quorate state` shows it; {}",
-            remedy_for_waiting(&detail)
+            remedy_for_waiting(finding.work)
         ),
         ActorProblem::LargeState => format!(
             "{actor} saved more than 80 % of 1 MiB, and saves beyond that are refused; save less"
@@ -199,15 +198,16 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
     }
 }
 
-fn remedy_for_waiting(work: &str) -> &'static str {
-    if work.starts_with(ANSWER) {
-        "check that the actor starts, and that its state leaves room for the answer"
-    } else if work.starts_with("an effect") {
-        "check how long the attempts of that kind take, and its `concurrency` and `timeout`"
-    } else if work.starts_with("a durable message") {
-        "check that its receiver keeps up"
-    } else {
-        "check the disks of the regions, or the database"
+fn remedy_for_waiting(work: Option<WaitingKind>) -> &'static str {
+    match work {
+        Some(WaitingKind::Answer) => {
+            "check that the actor starts, and that its state leaves room for the answer"
+        }
+        Some(WaitingKind::Effect) => {
+            "check how long the attempts of that kind take, and its `concurrency` and `timeout`"
+        }
+        Some(WaitingKind::Message) => "check that its receiver keeps up",
+        Some(WaitingKind::IndexChange) | None => "check the disks of the regions, or the database",
     }
 }
 
@@ -301,6 +301,7 @@ mod tests {
                     kind,
                     key,
                     detail,
+                    work: None,
                     count: 1,
                     since: 0,
                 };
@@ -320,6 +321,7 @@ mod tests {
                 kind: ActorProblem::StartFails,
                 key: key.repeat(300),
                 detail: format!("\x1b[2J{}", "e".repeat(1_000)),
+                work: None,
                 count: 1,
                 since: 0,
             };

@@ -7,7 +7,6 @@ use quorate::{ActorRef, CallError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::format::FormatVersion;
 use crate::lease::{
     Answer, ChangeReply, ChangeRequest, Outcome, Refusal, Reply, Request, RequestKind,
 };
@@ -18,17 +17,6 @@ use super::voter::{LeaseReply, Voter};
 /// A message to a region's leader, which may be repeated.
 pub(super) trait Exchange: Serialize + Sync {
     type Answer: DeserializeOwned + Send + 'static;
-
-    /// The first format version that has this message.
-    const SINCE: FormatVersion;
-    /// The answer to assume if a voter's release does not know this message. With `None`, the
-    /// caller asks other voters instead.
-    const UNKNOWN: Option<Self::Answer>;
-
-    /// Returns the first format version that can encode everything in this particular message.
-    fn since(&self) -> FormatVersion {
-        Self::SINCE
-    }
 
     /// Returns whether leases may expire if the answer is late. Such messages are few, so they wait
     /// neither for other requests nor for a leader that seems to be merely slow.
@@ -56,9 +44,6 @@ pub(super) trait Exchange: Serialize + Sync {
 
 impl Exchange for [Request] {
     type Answer = Vec<Option<Answer>>;
-
-    const SINCE: FormatVersion = FormatVersion::OLDEST;
-    const UNKNOWN: Option<Self::Answer> = None;
 
     fn is_urgent(&self) -> bool {
         let mut kinds = self.iter().map(|request| &request.kind);
@@ -95,15 +80,8 @@ impl Exchange for [Request] {
 }
 
 impl Exchange for RecordRequest {
-    /// `None` if the region writes format 1.
+    /// `None` if the region writes a format that lacks the request.
     type Answer = Option<RecordAnswer>;
-
-    const SINCE: FormatVersion = FormatVersion::RECORDS;
-    const UNKNOWN: Option<Self::Answer> = Some(None);
-
-    fn since(&self) -> FormatVersion {
-        self.format()
-    }
 
     fn is_urgent(&self) -> bool {
         false
@@ -134,11 +112,8 @@ impl Exchange for RecordRequest {
 }
 
 impl Exchange for ChangeRequest {
-    /// `None` if the region writes a format before 3.
+    /// `None` if the region writes a format that lacks the request.
     type Answer = Option<ChangeReply>;
-
-    const SINCE: FormatVersion = FormatVersion::CHANGES;
-    const UNKNOWN: Option<Self::Answer> = Some(None);
 
     fn is_urgent(&self) -> bool {
         false

@@ -30,7 +30,6 @@ pub(crate) use heard_clock::{HeardClock, HeardClocks};
 pub(crate) use own_disk::{DISK_REPORTER, DiskReporter, OwnDisk};
 pub(crate) use region_book::{KnownRegions, RegionBook, RegionList, RemoteRegions};
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
-pub(crate) use remote_region::RegionError;
 pub(crate) use sessions::{AddressBook, ReachError, Sessions};
 pub(crate) use transport::VoterTransport;
 pub(crate) use voter::{

@@ -16,9 +16,8 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use quorate::CallError;
 use quorate::host::Mutex;
-use quorate::remote::ConnectError;
+use quorate::remote::{ConnectError, HelloError};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 
@@ -30,6 +29,7 @@ use crate::id::{HostPort, RegionName};
 use crate::lease::{Answer, ChangeReply, ChangeRequest, RegionReport, Request};
 use crate::records::{RecordAnswer, RecordRequest};
 use crate::replica::transfer_time;
+use crate::upgrade;
 
 use super::exchange::Exchange;
 use super::remote_actors::RemoteActors;
@@ -57,15 +57,6 @@ const IN_FLIGHT_BYTES_MAX: usize = 4 << 20;
 /// requests under way.
 const COUNTED_BYTES_MIN: usize = IN_FLIGHT_BYTES_MAX / 64;
 
-/// Reasons why a request about records or about a change has no answer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum RegionError {
-    /// The region still writes a format version that is too old for the request.
-    OldFormat,
-    /// There was no answer in time. The region may have handled the request.
-    NoAnswer,
-}
-
 /// The client for one region: finds its leader, and sends requests there.
 pub(crate) struct RemoteRegion {
     region: RegionName,
@@ -83,8 +74,8 @@ pub(crate) struct RemoteRegion {
     /// The time until which the voter in `leader` relays requests, because the real leader could
     /// not be reached.
     relay_until: Mutex<Option<Instant>>,
-    /// The reason for the first rejection of a certificate since the region last answered, and the
-    /// time of the latest rejection.
+    /// The reason for the first rejection of a certificate or a release since the region last
+    /// answered, and the time of the latest rejection.
     rejected: Mutex<Option<(String, Instant)>>,
     in_flight: Semaphore,
     record_bytes: Semaphore,
@@ -94,8 +85,6 @@ pub(crate) struct RemoteRegion {
 
 enum CallResult<A> {
     Answered(A),
-    /// The node does not know the message, or its format.
-    Unknown,
     NotLeader(Option<HostPort>),
     /// There is no session to the node, and none can be opened.
     Unreachable,
@@ -128,7 +117,7 @@ impl RemoteRegion {
         }
     }
 
-    /// Says why certificates were not accepted, if that has happened within `age_max`.
+    /// Says why a certificate or a release was not accepted, if that has happened within `age_max`.
     pub(crate) fn rejection(&self, age_max: Duration) -> Option<String> {
         let (reason, at) = self.rejected.lock().clone()?;
         (at.elapsed() < age_max).then_some(reason)
@@ -162,7 +151,8 @@ impl RemoteRegion {
         self.exchange(requests, timeout).await.unwrap_or_default()
     }
 
-    /// Returns the answer of the region's leader.
+    /// Returns the answer of the region's leader. `None` means that there was none in time, and
+    /// that the region may have handled the request.
     ///
     /// # Cancel safety
     ///
@@ -171,20 +161,18 @@ impl RemoteRegion {
         &self,
         request: &RecordRequest,
         timeout: Duration,
-    ) -> Result<RecordAnswer, RegionError> {
+    ) -> Option<RecordAnswer> {
         let deadline = Instant::now() + timeout;
         let bytes = request
             .bytes()
             .clamp(COUNTED_BYTES_MIN, IN_FLIGHT_BYTES_MAX);
         let permit = tokio::time::timeout(timeout, self.record_bytes.acquire_many(bytes as u32));
-        let _permit = permit.await.map_err(|_| RegionError::NoAnswer)?;
-        let answer = self.exchange(request, deadline - Instant::now()).await;
-        answer
-            .ok_or(RegionError::NoAnswer)?
-            .ok_or(RegionError::OldFormat)
+        let _permit = permit.await.ok()?;
+        self.exchange(request, deadline - Instant::now()).await?
     }
 
-    /// Returns the answer of the region's leader.
+    /// Returns the answer of the region's leader. `None` means that there was none in time, and
+    /// that the region may have handled the request.
     ///
     /// # Cancel safety
     ///
@@ -193,18 +181,15 @@ impl RemoteRegion {
         &self,
         request: &ChangeRequest,
         timeout: Duration,
-    ) -> Result<ChangeReply, RegionError> {
-        let answer = self.exchange(request, timeout).await;
-        answer
-            .ok_or(RegionError::NoAnswer)?
-            .ok_or(RegionError::OldFormat)
+    ) -> Option<ChangeReply> {
+        self.exchange(request, timeout).await?
     }
 
     /// Returns the report of the region's leader.
-    pub(crate) async fn report(&self, timeout: Duration) -> Result<RegionReport, RegionError> {
+    pub(crate) async fn report(&self, timeout: Duration) -> Option<RegionReport> {
         match self.change(&ChangeRequest::Report, timeout).await? {
-            ChangeReply::Report(report) => Ok(*report),
-            _ => Err(RegionError::NoAnswer),
+            ChangeReply::Report(report) => Some(*report),
+            _ => None,
         }
     }
 
@@ -254,7 +239,7 @@ impl RemoteRegion {
                 .search
                 .take(|| is_urgent || self.leader.lock().is_some())
                 .await;
-            let version = self.version().max(requests.since());
+            let version = self.version();
             let bytes: Arc<[u8]> = format::encode(version, requests).ok()?.into();
             let mut next = self.leader.lock().clone();
             // The other contacts. They are listed only when there is no known leader left to try.
@@ -345,15 +330,7 @@ impl RemoteRegion {
                         self.leader.lock().take_if(|leader| *leader == node);
                         next = named;
                     }
-                    // This node is too old for the message. That counts as the answer of the region
-                    // if the node is the leader, or if no other node answers.
-                    CallResult::Unknown if self.version() < E::SINCE => {
-                        if self.leader.lock().as_ref() == Some(&node) {
-                            return E::UNKNOWN;
-                        }
-                        astray = E::UNKNOWN;
-                    }
-                    CallResult::Unknown | CallResult::Failed | CallResult::Unreachable => {
+                    CallResult::Failed | CallResult::Unreachable => {
                         self.leader.lock().take_if(|leader| *leader == node);
                     }
                 }
@@ -375,9 +352,17 @@ impl RemoteRegion {
         contacts
     }
 
-    /// Returns the newest format version that both this node and the region can decode.
-    pub(crate) fn version(&self) -> FormatVersion {
-        FormatVersion::common(self.version.load(Ordering::Relaxed))
+    /// Returns the newest format version that both this node and the region can decode; `None`
+    /// before the region's first answer.
+    pub(crate) fn format(&self) -> Option<FormatVersion> {
+        let number = self.version.load(Ordering::Relaxed);
+        (number > 0).then(|| FormatVersion::common(number))
+    }
+
+    /// Returns the format version of the next request.
+    fn version(&self) -> FormatVersion {
+        let baseline = FormatVersion::BASELINE;
+        self.format().map_or(baseline, |it| it.max(baseline))
     }
 
     fn is_relayed(&self) -> bool {
@@ -400,10 +385,12 @@ impl RemoteRegion {
             // The session may be open soon.
             Err(ReachError::TimedOut) => return CallResult::Failed,
             Err(ReachError::Connect(ConnectError::Untrusted { reason, .. })) => {
-                let now = Instant::now();
-                self.rejected.lock().get_or_insert((reason, now)).1 = now;
-                return CallResult::Unreachable;
+                return self.note_rejection(reason);
             }
+            Err(ReachError::Connect(ConnectError::Refused {
+                source: error @ HelloError::Version { .. },
+                ..
+            })) => return self.note_rejection(error.to_string()),
             Err(_) => return CallResult::Unreachable,
         };
         let asked = Instant::now();
@@ -420,13 +407,21 @@ impl RemoteRegion {
                 CallResult::NotLeader(leader.and_then(|leader| HostPort::parse(&leader)))
             }
             Ok(LeaseReply::Malformed) => {
-                // The region may have gone back to an older release, so forget its version.
+                // The region may have gone back to the previous release, so forget its version.
                 self.version.store(0, Ordering::Relaxed);
-                CallResult::Unknown
+                match upgrade::why_unreadable(&bytes) {
+                    Some(reason) => self.note_rejection(reason),
+                    None => CallResult::Failed,
+                }
             }
-            Err(CallError::UnknownMessage { .. }) => CallResult::Unknown,
             Ok(LeaseReply::Unavailable | LeaseReply::Denied) | Err(_) => CallResult::Failed,
         }
+    }
+
+    fn note_rejection<A>(&self, reason: String) -> CallResult<A> {
+        let now = Instant::now();
+        self.rejected.lock().get_or_insert((reason, now)).1 = now;
+        CallResult::Unreachable
     }
 
     /// Returns the state of the region, from the first node that knows the cluster's common

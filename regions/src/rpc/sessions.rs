@@ -57,7 +57,9 @@ impl ReachError {
                 | Self::Connect(
                     ConnectError::Untrusted { .. }
                         | ConnectError::Refused {
-                            source: HelloError::Cluster { .. } | HelloError::Denied { .. },
+                            source: HelloError::Cluster { .. }
+                                | HelloError::Denied { .. }
+                                | HelloError::Unauthorized { .. },
                             ..
                         }
                 )

@@ -15,10 +15,13 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, RegionView};
 use crate::id::{MemberName, NodeName, ProcessId, RaftId, RaftNode, ResourceId};
-use crate::lease::{ChangeReply, ConfigVote, OPS_MAX, Request, RequestKind, SettleProgress};
+use crate::lease::{
+    Answer, ChangeReply, ConfigVote, OPS_MAX, Request, RequestKind, SettleProgress,
+};
 use crate::os::wall_clock;
 use crate::records::{RecordOp, RecordRequest, WallTime};
 use crate::replica::{Admission, ProposeError, RaftGroupError, Replica, RpcKind};
+use crate::upgrade;
 
 use super::{HeardClock, HeardClocks};
 
@@ -169,7 +172,7 @@ impl Voter {
     }
 
     /// Handles an encoded record request of a member, with `relay` as for leases. The answer is an
-    /// `Option<RecordAnswer>`: `None` while the region writes format 1.
+    /// `Option<RecordAnswer>`.
     pub(crate) fn records(&mut self, request: &[u8], relay: bool, reply: ReplyPort<LeaseReply>) {
         let Some(caller) = self.caller(&reply) else {
             return reply.send(LeaseReply::Denied);
@@ -251,7 +254,7 @@ impl Voter {
             return self.refuse_join(reply);
         };
         tokio::spawn(erased(async move {
-            let id = replica.assign_thin_id(ADMIT_TIMEOUT).await.ok().flatten();
+            let id = replica.assign_id(ADMIT_TIMEOUT).await.map(RaftId::thin);
             reply.send(id.map_or(JoinReply::Unavailable, |id| JoinReply::Assigned(id.0)));
             drop(permit);
         }));
@@ -287,7 +290,7 @@ impl Voter {
     }
 
     /// Handles an encoded request of a member about a change of the regions. The answer is an
-    /// `Option<ChangeReply>`: `None` while the region writes an older format.
+    /// `Option<ChangeReply>`.
     pub(crate) fn change(&mut self, request: &[u8], reply: ReplyPort<LeaseReply>) {
         if self.caller(&reply).is_none() {
             return reply.send(LeaseReply::Denied);
@@ -380,10 +383,9 @@ fn records_of(op: &RecordOp) -> Option<&ResourceId> {
 /// importing the data of the others. Until then, its vote on the next configuration is hidden, so
 /// that no region's Raft group is replaced meanwhile (L37).
 fn view(replica: &Replica) -> Option<RegionView> {
-    let can_settle = replica.format_version() >= FormatVersion::CHANGES;
     replica.read(|acceptor, _, _| {
         let mut view = RegionView::of(acceptor)?;
-        if can_settle && acceptor.settling().is_some() {
+        if acceptor.settling().is_some() {
             view.vote = ConfigVote::default();
         }
         Some(view)
@@ -397,32 +399,23 @@ async fn answer(
     relay: bool,
     timeout: Duration,
 ) -> LeaseReply {
-    // If the sender's format is refused, reply with an `Answer` even if it is empty, because only
-    // that reply tells the sender the newer format version (K14).
-    let may_be_barred;
+    if (relay || replica.check_leads().is_ok()) && upgrade::bars(version, requests) {
+        // Only an `Answer` tells the sender the newer format version (K14).
+        return encoded(replica, version, &vec![None::<Answer>; requests.len()]);
+    }
     // An operation without an answer may have been applied. The caller repeats the request, which
     // is always safe.
-    let answers: Vec<_> = match replica.handle_requests(version, requests, timeout).await {
-        Ok(answers) => {
-            may_be_barred = answers.contains(&Err(ProposeError::OldFormat));
-            answers.into_iter().map(Result::ok).collect()
-        }
+    let answers: Vec<_> = match replica.handle_requests(requests, timeout).await {
+        Ok(answers) => answers.into_iter().map(Result::ok).collect(),
         Err(ProposeError::NotLeader(_)) if relay => {
-            may_be_barred =
-                version < replica.format_version() && requests.iter().any(|it| it.kind.is_vote());
-            join_all(
-                requests
-                    .iter()
-                    .map(|it| replica.relay_in(version, it, timeout)),
-            )
-            .await
+            join_all(requests.iter().map(|it| replica.relay(it, timeout))).await
         }
         Err(ProposeError::NotLeader(leader)) => {
             return LeaseReply::NotLeader(leader.map(|node| node.address));
         }
         Err(_) => return LeaseReply::Unavailable,
     };
-    if answers.iter().all(Option::is_none) && !may_be_barred {
+    if answers.iter().all(Option::is_none) {
         return LeaseReply::Unavailable;
     }
     encoded(replica, version, &answers)
@@ -443,14 +436,15 @@ async fn answer_records(
     optional(replica, version, answer)
 }
 
-/// Encodes an answer as an `Option`, which is `None` if the region's format is too old for it.
+/// Encodes an answer as `Some`. A `None` would make the previous release believe that the region
+/// has no records.
 fn optional(
     replica: &Replica,
     version: FormatVersion,
     answer: Result<impl serde::Serialize, ProposeError>,
 ) -> LeaseReply {
     match answer {
-        Ok(_) | Err(ProposeError::OldFormat) => encoded(replica, version, &answer.ok()),
+        Ok(answer) => encoded(replica, version, &Some(answer)),
         Err(ProposeError::NotLeader(leader)) => LeaseReply::NotLeader(leader.map(|it| it.address)),
         Err(_) => LeaseReply::Unavailable,
     }

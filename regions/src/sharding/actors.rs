@@ -115,6 +115,11 @@ impl Running {
         }
     }
 
+    /// See [`KeyStore::has_unsaved_end`].
+    pub(super) fn has_unsaved_end(&self) -> bool {
+        self.store.has_unsaved_end()
+    }
+
     /// Waits until no reminder is due by `now`. Returns false if the actor ends first.
     pub(super) async fn delivered(&self, now: WallTime) -> bool {
         let is_done =

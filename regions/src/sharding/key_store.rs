@@ -51,6 +51,8 @@ struct Loaded {
     last: LastRecord,
     /// The slot that admission has given to the actor's start. The first load takes it.
     first_slot: Option<StoreSlot>,
+    /// Whether the actor has failed only because its last write has.
+    has_unsaved_end: bool,
 }
 
 /// The times at which the holder must act for a key whose actor does not run.
@@ -111,6 +113,11 @@ impl KeyStore {
     /// Returns the due times as of the last load or confirmed save; `None` before the first load.
     pub(super) fn due(&self) -> &Observed<Option<DueTimes>> {
         &self.shared.due
+    }
+
+    /// Returns whether the actor was to stop as expected, but its last write has failed.
+    pub(crate) fn has_unsaved_end(&self) -> bool {
+        self.shared.loaded.lock().has_unsaved_end
     }
 
     pub(crate) fn set_first_slot(&self, slot: Option<StoreSlot>) {
@@ -211,6 +218,10 @@ impl StateStore for KeyStore {
         let Shared { records, key, .. } = &*self.shared;
         records.lease_problems().note_undelivered(key, problem);
         true
+    }
+
+    fn note_unsaved_end(&self) {
+        self.shared.loaded.lock().has_unsaved_end = true;
     }
 
     fn note_waiting(&self, work: Vec<WaitingWork>) {

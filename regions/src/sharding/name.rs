@@ -277,17 +277,12 @@ impl ShardBackend for NodeBackend {
     }
 
     fn first_store(&self) -> Task<StoreName> {
-        let regions = self.name.node.upgrade().map(|it| it.stores.regions.clone());
         let (name, shard, named) = (
             Arc::clone(&self.name),
             self.shard.clone(),
             self.named_store(),
         );
         Box::pin(async move {
-            match regions {
-                Some(regions) => regions.ready(&shard).await,
-                None => std::future::pending().await,
-            }
             // The holder of the first shard chooses the store for all shards, so that they get the
             // same store even if the configurations of the nodes differ.
             if shard == name.shards[0] {
@@ -304,10 +299,9 @@ impl ShardBackend for NodeBackend {
 
     fn why_no_store(&self) -> Task<SaveError> {
         let stores = self.name.node.upgrade().map(|it| Arc::clone(&it.stores));
-        let shard = self.shard.clone();
         Box::pin(async move {
             match stores {
-                Some(stores) => stores.why_no_store(&shard).await,
+                Some(stores) => stores.why_no_store().await,
                 None => SaveError::InDoubt,
             }
         })
@@ -399,10 +393,6 @@ impl ShardBackend for NodeBackend {
 
     fn view(&self, key: &str, record: &Record) -> Option<String> {
         self.actors.view(key, record)
-    }
-
-    fn is_confined(&self) -> bool {
-        self.name.rules.is_confined
     }
 
     fn has_several_databases(&self) -> bool {

@@ -119,16 +119,6 @@ impl Shard {
         self.answer(audit::run(audit, start), reply);
     }
 
-    /// See [`HeldShard::stop_child`]. Kept for nodes that lack `stop_child_with_shape`.
-    pub(crate) fn stop_child(
-        &mut self,
-        id: String,
-        reply: ReplyPort<Result<(), Refused>>,
-        cx: &mut Context<Self>,
-    ) {
-        self.stop_audited(id, None, reply, cx);
-    }
-
     /// See [`HeldShard::list`].
     pub(crate) fn list(&mut self, reply: ReplyPort<Result<Vec<ChildEntry>, Refused>>) {
         self.answer(Arc::clone(&self.held).list(), reply);
@@ -142,7 +132,10 @@ impl Shard {
         reply: ReplyPort<Result<(), Refused>>,
         cx: &mut Context<Self>,
     ) {
-        self.stop_audited(id, Some(arguments), reply, cx);
+        let action = |name: &str| AuditedAction::new("stop-child", name).key(&*id);
+        let audit = audit::begin(&reply, cx, Right::Call, action);
+        let stop = Arc::clone(&self.held).stop_child(id, arguments);
+        self.answer(audit::run(audit, stop), reply);
     }
 
     /// See [`HeldShard::forget`].
@@ -179,11 +172,6 @@ impl Shard {
         let records = Arc::clone(&self.held.data().records);
         let read = async move { encoded(&records.load(&key).await?.record) };
         self.answer(audit::run(audit, Box::pin(read)), reply);
-    }
-
-    /// See [`ShardRecords::viewed`]. Kept for nodes that lack `shown_record`.
-    pub(crate) fn viewed_record(&mut self, key: String, reply: ReplyPort<EncodedAnswer>) {
-        self.answer_encoded(reply, |records| async move { records.viewed(&key).await });
     }
 
     /// Returns a page of keys, and the first key of the next page.
@@ -336,19 +324,6 @@ impl Shard {
                 Ok(Opened::Moving) | Err(_) => KeyAnswer::Later,
             })
         })
-    }
-
-    fn stop_audited(
-        &mut self,
-        id: String,
-        shape: Option<u64>,
-        reply: ReplyPort<Result<(), Refused>>,
-        cx: &Context<Self>,
-    ) {
-        let action = |name: &str| AuditedAction::new("stop-child", name).key(&*id);
-        let audit = audit::begin(&reply, cx, Right::Call, action);
-        let stop = Arc::clone(&self.held).stop_child(id, shape);
-        self.answer(audit::run(audit, stop), reply);
     }
 
     fn open_for(&mut self, caller: Caller, key: String, reply: ReplyPort<Opened>) {

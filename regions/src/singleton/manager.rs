@@ -126,6 +126,10 @@ impl SingletonManager {
                     self.ranks_changed();
                 }
             }
+            ManagerInput::GateOpened(scope) => {
+                around.open_gate(&scope);
+                self.ranks_changed();
+            }
             ManagerInput::Inspected(mut problems) => {
                 self.absences
                     .review(cx, around, &self.campaign, &self.leases, &self.refs);

@@ -8,7 +8,7 @@ use quorate::durable::{SaveError, StoredState};
 use crate::access::AccessRules;
 use crate::config::Overrun;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, HostPort, MemberName, ProcessId, RegionName, ResourceId};
+use crate::id::{Epoch, HostPort, MemberName, ProcessId, RegionName, ResourceId, Scope};
 use crate::lease::{Answer, RegionSet, ValidityPeriod};
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
 
@@ -29,6 +29,8 @@ pub(crate) enum ManagerInput {
     /// These regions can host singletons: they vote and are not witnesses. The order is that of a
     /// default `home`.
     Hosts(Vec<RegionName>),
+    /// This node may now run the actors of this scope that have saved data (K18).
+    GateOpened(Scope),
     /// The driver has found these problems. Follows [`ManagerCommand::Inspect`].
     Inspected(Vec<String>),
     /// This node has these access rules, and its table of revoked credentials has this digest.

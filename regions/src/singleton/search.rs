@@ -92,12 +92,6 @@ impl TargetSearch {
         }
     }
 
-    /// Returns the shapes to assume for a node that runs Quorate's first release, which cannot
-    /// report the shapes that it can decode.
-    pub(super) fn shapes_of_first_release(&self) -> Shapes {
-        self.own.before_upgrade()
-    }
-
     pub(crate) fn next_step(&self, known: &Abilities) -> SearchStep {
         for needed in self.choices() {
             for node in &self.nodes {

@@ -17,7 +17,7 @@ use crate::id::{self, Epoch, NodeName, ProcessId, RegionName, ResourceId};
 use crate::lease::Time;
 use crate::mutations::Mutation;
 use crate::placement::{EligibleNode, Share, affinity, even_out, rank};
-use crate::report::{History, MemberNote};
+use crate::report::History;
 
 use super::leases::Leases;
 use super::pauses::Pauses;
@@ -137,7 +137,7 @@ impl Spreading {
             let lease = leases.get(shard).filter(|it| it.is_running())?;
             (!is_recent && !is_paused(shard)).then(|| (shard, lease.epoch()))
         };
-        let (mut due, by_rank) = (Vec::new(), has_earlier_release(now, around));
+        let mut due = Vec::new();
         for (set, shards) in &self.sets {
             let movable: Vec<_> = shards.iter().filter_map(may_move).collect();
             if movable.is_empty() {
@@ -150,12 +150,9 @@ impl Spreading {
                 nodes,
                 movable,
             };
-            due.extend(if by_rank {
-                plan.by_rank()
-            } else {
-                let holders = shards.iter().filter_map(|it| self.holder(it, history));
-                plan.by_shares(holders, now.since(self.ranks_changed_at) >= SETTLED_AFTER)
-            });
+            let holders = shards.iter().filter_map(|it| self.holder(it, history));
+            let is_settled = now.since(self.ranks_changed_at) >= SETTLED_AFTER;
+            due.extend(plan.by_shares(holders, is_settled));
         }
         if due.is_empty() {
             self.plan_at = now.after(PAUSE);
@@ -229,23 +226,6 @@ impl Spreading {
 }
 
 impl SetPlan<'_> {
-    /// Moves each shard to its best node.
-    fn by_rank(&self) -> Vec<Spread> {
-        let spread = |&(shard, epoch): &(&ResourceId, Epoch)| {
-            let best = *rank(shard, self.homes(shard), &self.nodes).first()?;
-            let to = self
-                .nodes
-                .iter()
-                .find(|it| it.process == best && *it != self.own)?;
-            Some(Spread {
-                shard: shard.clone(),
-                epoch,
-                to: to.clone(),
-            })
-        };
-        self.movable.iter().filter_map(spread).collect()
-    }
-
     /// Moves the shards that this node has beyond its share. `holders` has the node of each shard.
     fn by_shares<'h>(
         mut self,
@@ -319,14 +299,4 @@ impl SetPlan<'_> {
     fn homes(&self, shard: &ResourceId) -> &[RegionName] {
         self.around.singleton(shard).map_or(&[], |it| &it.homes)
     }
-}
-
-/// Returns whether any node runs an earlier release, which spreads by rank alone. Such a node would
-/// undo even shares by moving each shard back to its best-ranked node.
-fn has_earlier_release(now: Time, around: &Surroundings) -> bool {
-    let mut records = around
-        .members()
-        .all(now)
-        .filter_map(|(_, it)| it.record.as_ref());
-    records.any(|it| it.weight > 0 && MemberNote::from_bytes(&it.opaque).is_before_even_shares())
 }

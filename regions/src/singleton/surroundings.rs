@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use crate::config::Overrun;
 use crate::hosting::Shapes;
-use crate::id::{self, Epoch, HostPort, MemberName, ProcessId, RegionName, ResourceId};
+use crate::id::{self, Epoch, HostPort, MemberName, ProcessId, RegionName, ResourceId, Scope};
 use crate::lease::{Answer, Reply, Request, RequestKind, Time, Timing, majority};
 use crate::placement::{self, EligibleNode, MemberTables, RankDelay, TablesSummary, address};
 use crate::report::{HandedOff, RegionTable, RegionTables};
@@ -53,6 +53,8 @@ pub(crate) struct SingletonFacts {
     pub can_host: bool,
     /// Whether the actor saves its state in the regions.
     pub needs_store: bool,
+    /// Whether this node must not run the actor yet, because its gate is closed (K18).
+    pub is_gated: bool,
     /// Whether the singleton is a shard. Shards are spread over the nodes automatically.
     pub is_shard: bool,
     /// Whether the singleton is a shard of a *place*, such as `eu` in `carts@eu`. A place is the
@@ -177,7 +179,17 @@ impl Surroundings {
     /// Returns whether this node can take the singleton now.
     pub(super) fn can_run(&self, resource: &ResourceId) -> bool {
         let singleton = self.singleton(resource).filter(|_| self.own.weight > 0);
-        !self.is_draining && singleton.is_some_and(|it| it.can_host)
+        !self.is_draining && singleton.is_some_and(|it| it.can_host && !it.is_gated)
+    }
+
+    pub(super) fn is_gated(&self, resource: &ResourceId) -> bool {
+        self.singleton(resource).is_some_and(|it| it.is_gated)
+    }
+
+    pub(super) fn open_gate(&mut self, scope: &Scope) {
+        for (resource, singleton) in &mut self.own.singletons {
+            singleton.is_gated &= resource.scope != *scope;
+        }
     }
 
     /// Returns the result of a hand-off that ends on this node.

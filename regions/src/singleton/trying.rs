@@ -78,7 +78,9 @@ impl Trying {
                     let probe = RequestKind::Probe(resources.clone());
                     cx.ask(region, Requester::Campaign(resources), probe);
                 }
-                CampaignCommand::Try(resource) if around.is_draining() => {
+                CampaignCommand::Try(resource)
+                    if around.is_draining() || around.is_gated(&resource) =>
+                {
                     campaign.lost(now, &resource, around.timing().renew_interval());
                 }
                 CampaignCommand::Try(resource) => self.begin(cx, around, campaign, &resource),

@@ -1,6 +1,6 @@
 //! The reasons why a cluster in a test does not come up.
 
-use std::{fmt, io};
+use std::io;
 
 use crate::config::ConfigError;
 use crate::node::JoinError;
@@ -8,44 +8,26 @@ use crate::node::JoinError;
 use super::WAIT_MAX;
 
 /// Reasons why a cluster or a node in a test does not come up. A node that failed does not run.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TestClusterError {
     /// The test runs in tokio's paused time.
+    #[error(
+        "tokio's time is paused, but leases, sockets and disks need real time; remove `start_paused` from this test"
+    )]
     PausedTime,
     /// The regions or the settings are not a valid configuration.
-    Config(ConfigError),
+    #[error("{0}")]
+    Config(#[source] ConfigError),
     /// A folder, a port or a thread could not be created.
-    Io(io::Error),
+    #[error("a folder, a port or a thread cannot be had: {0}")]
+    Io(#[source] io::Error),
     /// A node could not join.
-    Join(JoinError),
+    #[error("{0}")]
+    Join(#[source] JoinError),
     /// A minute has passed. The text says what is still missing.
+    #[error("after {WAIT_MAX:?}, {0}")]
     TimedOut(String),
-}
-
-impl fmt::Display for TestClusterError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::PausedTime => f.write_str(
-                "tokio's time is paused, but leases, sockets and disks need real time; remove `start_paused` from this test",
-            ),
-            Self::Config(error) => error.fmt(f),
-            Self::Io(error) => write!(f, "a folder, a port or a thread cannot be had: {error}"),
-            Self::Join(error) => error.fmt(f),
-            Self::TimedOut(missing) => write!(f, "after {WAIT_MAX:?}, {missing}"),
-        }
-    }
-}
-
-impl std::error::Error for TestClusterError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Self::Config(error) => Some(error),
-            Self::Io(error) => Some(error),
-            Self::Join(error) => Some(error),
-            Self::PausedTime | Self::TimedOut(_) => None,
-        }
-    }
 }
 
 impl From<io::Error> for TestClusterError {

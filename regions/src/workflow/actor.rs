@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use quorate::HandlerError;
 use quorate::durable::{ReadError, SaveError, Saving, Table};
-use quorate::host::{AnyAnswer, AnyValue, RefName, SavedTrace, allow_calls};
+use quorate::host::{AnyAnswer, AnyValue, RefName, SavedTrace};
 use quorate::prelude::*;
 use quorate::streams::{Events, Position};
 use tracing::Span;
@@ -89,7 +89,7 @@ impl WorkflowActor {
         })
     }
 
-    pub(crate) async fn start(
+    pub(crate) fn start(
         &mut self,
         input: Result<AnyValue, String>,
         cx: &mut Context<Self>,
@@ -108,12 +108,11 @@ impl WorkflowActor {
             ));
         }
         (self.summary.started_at, self.summary.trace) = (now(cx), SavedTrace::current());
-        self.write(Some(HistoryEvent::Started { input }), false, cx)
-            .await;
+        self.write(Some(HistoryEvent::Started { input }), false, cx);
         Ok(true)
     }
 
-    pub(crate) async fn signal(
+    pub(crate) fn signal(
         &mut self,
         signal: String,
         value: Result<AnyValue, String>,
@@ -137,18 +136,16 @@ impl WorkflowActor {
             let why = "a workflow takes at most 1,000 signals, and a history of 8 MiB";
             return Err(HandlerError::new(409, why));
         }
-        self.write(Some(HistoryEvent::Signalled { signal, value }), false, cx)
-            .await;
+        self.write(Some(HistoryEvent::Signalled { signal, value }), false, cx);
         Ok(true)
     }
 
-    pub(crate) async fn cancel(&mut self, cx: &mut Context<Self>) -> Result<bool, HandlerError> {
+    pub(crate) fn cancel(&mut self, cx: &mut Context<Self>) -> Result<bool, HandlerError> {
         if self.status()?.stage.has_ended() || self.summary.is_committed {
             return Ok(false);
         }
         if !std::mem::replace(&mut self.summary.is_cancelled, true) {
-            self.write(Some(HistoryEvent::CancelRequested), false, cx)
-                .await;
+            self.write(Some(HistoryEvent::CancelRequested), false, cx);
         }
         Ok(true)
     }
@@ -191,12 +188,7 @@ impl WorkflowActor {
         }
     }
 
-    pub(crate) async fn answered(
-        &mut self,
-        step: StepId,
-        answer: AnyAnswer,
-        cx: &mut Context<Self>,
-    ) {
+    pub(crate) fn answered(&mut self, step: StepId, answer: AnyAnswer, cx: &mut Context<Self>) {
         let (started_at, step) = step;
         let Some(must_succeed) = self
             .open_step(&step)
@@ -216,8 +208,7 @@ impl WorkflowActor {
         match answer {
             Ok(answer) => {
                 self.summary.open_steps.retain(|it| *it != step);
-                self.write(Some(HistoryEvent::Ended { step, answer }), false, cx)
-                    .await;
+                self.write(Some(HistoryEvent::Ended { step, answer }), false, cx);
             }
             Err(why) => {
                 let (why, is_repeated) = (shortened(why), false);
@@ -226,16 +217,16 @@ impl WorkflowActor {
                     why,
                     is_repeated,
                 });
-                self.write(None, false, cx).await;
+                self.write(None, false, cx);
             }
         }
     }
 
-    pub(crate) async fn wake(&mut self, cx: &mut Context<Self>) {
+    pub(crate) fn wake(&mut self, cx: &mut Context<Self>) {
         if self.summary.stage.has_ended() {
             cx.forget().stage();
         } else if !self.saved().is_empty() {
-            self.write(None, true, cx).await;
+            self.write(None, true, cx);
         }
     }
 }
@@ -265,7 +256,7 @@ impl WorkflowActor {
     /// Adds `event` to the history, replays the function, and stages the event together with the
     /// resulting work. If the replay stalls, none of its work is staged, but the event still is
     /// (Y10). With `repeats`, the steps that were refused are tried again.
-    async fn write(&mut self, event: Option<HistoryEvent>, repeats: bool, cx: &mut Context<Self>) {
+    fn write(&mut self, event: Option<HistoryEvent>, repeats: bool, cx: &mut Context<Self>) {
         let (now, name) = (now(cx), self.code.settings.name);
         self.history.truncate(self.saved().len());
         self.history
@@ -282,11 +273,7 @@ impl WorkflowActor {
             refused: &self.summary.refused,
             repeats,
         };
-        let mut planned = span.in_scope(|| plan(&input, &mut self.history));
-        let is_call = |it: &(String, StepWork)| matches!(it.1, StepWork::Call(_));
-        if planned.as_ref().is_ok_and(|it| it.work.iter().any(is_call)) {
-            planned = allow_calls(cx).await.map_err(reason).and(planned);
-        }
+        let planned = span.in_scope(|| plan(&input, &mut self.history));
         let _span = span.enter();
         if let Err(why) = planned.and_then(|it| self.stage_plan(it, now, cx)) {
             self.history.truncate(with_event);

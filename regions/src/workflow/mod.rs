@@ -26,13 +26,14 @@ mod steps;
 
 pub(crate) use self::actor::OPEN;
 pub(crate) use self::actor::WorkflowActor;
+pub(crate) use self::declaration::AnySignal;
 pub(crate) use self::declaration::WorkflowCode;
-pub(crate) use self::declaration::{AnySignal, Signal, Workflow};
+pub use self::declaration::{Signal, Workflow};
 pub use self::handle::{WorkflowOutcome, WorkflowRef, Workflows};
 pub(crate) use self::history::Summary;
 pub use self::history::{Stage, WorkflowStatus};
 #[cfg(any(feature = "admin", feature = "gateway"))]
 pub(crate) use self::json_calls::{WorkflowCall, WorkflowMethod};
 pub use self::shown::HistoryEntry;
-pub(crate) use self::step::Step;
+pub use self::step::Step;
 pub use self::steps::Steps;

@@ -59,7 +59,8 @@ impl Steps {
         Step::new(&self.0, name.into(), start, Run::required)
     }
 
-    /// Saves a [durable message](quorate::durable::Saving::send), and does not wait for its receiver.
+    /// Saves a [durable message](quorate::durable::Saving::send), and does not wait for its
+    /// receiver.
     pub fn send<M: Method>(&self, name: impl Into<String>, request: Request<'_, M>) -> Step<()> {
         let start = step::send(EncodedMessage::of(request));
         Step::new(&self.0, name.into(), start, |_, _| Ok(()))

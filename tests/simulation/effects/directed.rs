@@ -187,7 +187,7 @@ fn the_status_names_a_stuck_effect_and_an_operator_retries_or_drops_it() {
         let [problem] = problems(node).await.try_into().expect("one problem");
         for part in [
             "\"ann\"",
-            "keeps an effect",
+            "keeps a message or an effect",
             "`pay`",
             "the provider is away",
         ] {

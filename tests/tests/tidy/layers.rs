@@ -64,7 +64,10 @@ fn module_of(file: &str) -> &str {
 
 /// Returns the paths in its own crate that a source names, in the form of files, with their lines.
 fn used_paths(source: &Source) -> Vec<(usize, String)> {
-    let root = format!("{}/src", source.path.split('/').next().unwrap_or_default());
+    let root = format!(
+        "{}/src",
+        source.path.split("/src/").next().unwrap_or_default()
+    );
     let (mut found, mut path, mut groups) = (Vec::new(), None::<String>, Vec::new());
     for (number, line) in source.code() {
         let line = line.replace("pub(super)", "").replace("(in ", "(in_");
@@ -222,21 +225,12 @@ fn departments_of_the_manager_use_only_lower_ones_and_open_no_field() {
 #[test]
 fn the_lease_knows_no_module_but_id() {
     let rule: Rule = |source| {
-        let Some(inner) = source.path.strip_prefix("regions/src/lease/") else {
+        let Some(inner) = source.path.strip_prefix("regions/protocol/src/lease/") else {
             return Vec::new();
         };
         // How many modules `super` may go up without leaving the lease.
         let depth = inner.matches('/').count() + usize::from(!inner.ends_with("mod.rs"));
         let beyond = "super::".repeat(depth + 1);
-        let outside = [
-            "tokio",
-            "tracing",
-            "quorate",
-            "rustix",
-            "openraft",
-            "redb",
-            "getrandom",
-        ];
         source.lines_with(|line| {
             let strange = line.match_indices("crate::").any(|(at, found)| {
                 let module = line[at + found.len()..]
@@ -244,42 +238,43 @@ fn the_lease_knows_no_module_but_id() {
                     .next();
                 !matches!(module, Some("id" | "mutations" | "lease"))
             });
-            strange
-                || line.contains(&beyond)
-                || outside
-                    .iter()
-                    .any(|name| line.contains(&format!("{name}::")))
+            strange || line.contains(&beyond)
         })
     };
     keeps(
         rule,
         &[
             (
-                "regions/src/lease/x.rs",
+                "regions/protocol/src/lease/x.rs",
                 "use crate::id::ProcessId;\nuse crate::replica::Role;",
             ),
-            ("regions/src/lease/x.rs", "use crate::{config, id};"),
             (
-                "regions/src/lease/x.rs",
+                "regions/protocol/src/lease/x.rs",
+                "use crate::{config, id};",
+            ),
+            (
+                "regions/protocol/src/lease/x.rs",
                 "use super::super::config::Config;",
             ),
-            ("regions/src/lease/mod.rs", "use super::config::Config;"),
             (
-                "regions/src/lease/holder/x.rs",
+                "regions/protocol/src/lease/mod.rs",
+                "use super::config::Config;",
+            ),
+            (
+                "regions/protocol/src/lease/holder/x.rs",
                 "use super::super::super::config::Config;",
             ),
-            ("regions/src/lease/x.rs", "tracing::warn!(\"late\");"),
         ],
     );
     allows(
         rule,
         &[
             (
-                "regions/src/lease/x.rs",
+                "regions/protocol/src/lease/x.rs",
                 "use crate::id::ProcessId;\nuse super::time::Time;",
             ),
             (
-                "regions/src/lease/holder/x.rs",
+                "regions/protocol/src/lease/holder/x.rs",
                 "use super::super::time::Time;",
             ),
             (

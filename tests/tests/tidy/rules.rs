@@ -74,7 +74,7 @@ const PAGES: [(char, &[&str], &str); 16] = [
     ),
     (
         'K',
-        &["regions/src", "tests/tests"],
+        &["regions", "tests/tests"],
         "docs/internals/record-protocol.md",
     ),
     (
@@ -89,7 +89,7 @@ const PAGES: [(char, &[&str], &str); 16] = [
     ),
     (
         'L',
-        &["regions/src", "tests/tests"],
+        &["regions", "tests/tests"],
         "docs/internals/lease-protocol.md",
     ),
 ];

@@ -13,7 +13,7 @@ pub(crate) const PACKAGES: [&str; 6] = [
     "tests",
 ];
 /// The packages that users build.
-pub(crate) const PUBLISHED: [&str; 3] = ["macros", "framework", "regions"];
+pub(crate) const PUBLISHED: [&str; 4] = ["macros", "framework", "regions/protocol", "regions"];
 
 /// A source file, by its path from the root.
 pub(crate) struct Source {

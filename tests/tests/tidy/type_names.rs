@@ -5,13 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::sources::{Source, sources};
 
 /// The crates that keep the rule.
-const CRATES: &[&str] = &["framework", "regions"];
+const CRATES: &[&str] = &["framework/src", "regions/protocol/src", "regions/src"];
 
-/// Returns the types that a file defines for other files. Deprecated aliases are left out.
+/// Returns the types that a file defines for other files.
 fn exported_types(source: &Source) -> impl Iterator<Item = &str> {
-    let items = source.text.split("\n\n");
-    let items = items.filter(|item| !item.contains("#[deprecated"));
-    items.flat_map(str::lines).filter_map(|line| {
+    source.text.lines().filter_map(|line| {
         let mut words = line.strip_prefix("pub")?.split(' ').skip(1);
         let is_type = matches!(words.next()?, "struct" | "enum" | "trait" | "type");
         let name = words.next().filter(|_| is_type)?;

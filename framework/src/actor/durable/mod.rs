@@ -36,7 +36,7 @@ mod view;
 pub use self::callbacks::MethodTaking;
 pub(crate) use self::effects::EffectRunners;
 pub use self::effects::MovingEffects;
-pub(crate) use self::effects::{
+pub use self::effects::{
     Effect, EffectAttempt, EffectError, EffectFunction, EffectRun, Progress, StreamingEffect,
     StreamingRun, UnsavedEffect,
 };

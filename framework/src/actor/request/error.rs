@@ -8,6 +8,7 @@ use crate::header::exit::ExitReason;
 #[cfg(doc)]
 use crate::message::ARCHIVE_BYTES_MAX;
 use crate::message::{EncodeError, TooLong};
+use crate::runtime::private_text::BusyText;
 use crate::storage::SaveError;
 
 /// The error of a call: why there is no reply, and whether the message may have been handled.
@@ -15,11 +16,12 @@ use crate::storage::SaveError;
 /// A call that must be handled at most once is safe to repeat only with
 /// [`once`](crate::Request::once), or if [`may_have_been_handled`](Self::may_have_been_handled) is
 /// false.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CallError {
     /// The deadline passed. The message may have been handled, may be handled now or later, or
     /// never.
+    #[error("no reply within the deadline")]
     Timeout,
     /// The deadline passed, and the called actor waits, directly or through others, for the caller:
     /// there could be no reply. As after [`Timeout`](Self::Timeout) the message may still be
@@ -29,32 +31,39 @@ pub enum CallError {
     /// and so do the turns of the other actors. Deadlocks are detected between handlers, on one
     /// node or on several. Other nodes are asked in the last second before the deadline. If their
     /// answer is late, or the call's timeout is less than 40 ms, the error is `Timeout`.
+    #[error("no reply within the deadline, by a deadlock: the caller waits for {}, which is the caller", awaited(.chain))]
     Deadlock {
         /// The cycle of calls, from the one that failed to a call of the actor that gets this
         /// error.
         chain: Arc<[WaitStep]>,
     },
     /// The actor has ended and is not restarted. Not handled.
+    #[error("the actor is gone")]
     Gone,
     /// The actor ended for this reason before it replied. A message that was still in the mailbox
     /// was not handled. A message that was being handled may have been handled in part.
     ///
     /// If the supervisor stopped the actor, messages in the mailbox get [`ExitReason::Shutdown`],
     /// even if the actor was killed.
+    #[error("the actor ended before it replied: it {0}")]
     Exited(ExitReason),
     /// The mailbox of an actor on another node is full, and the call cannot wait there: either 32
     /// MiB of calls already wait for room, or that node runs a release without flow control. Not
     /// handled. In all other cases a call waits for room, and fails with [`Timeout`](Self::Timeout)
     /// if it gets none.
+    #[error("the actor's mailbox is full")]
     Full,
     /// The session between the nodes is full: 16 MiB wait to be written, or 65,536 calls wait for
     /// their replies. If this stopped the request, the message was not sent. If it stopped the
     /// reply, the message was handled and the reply is lost.
+    #[error("the session between the nodes is full: too much waits to be written or answered")]
     Overloaded,
     /// The connection to the actor's node was lost. The message may have been handled.
+    #[error("the connection to the actor's node was lost")]
     NodeDown,
     /// The actor on the other node has no such message, as it runs another version. Or that node
     /// has a release without [`once`](crate::Request::once). Not handled.
+    #[error("`{actor}` on the other node has no message `{method}`")]
     UnknownMessage {
         /// The actor's name between nodes.
         actor: &'static str,
@@ -63,6 +72,7 @@ pub enum CallError {
     },
     /// The other node runs another version, whose types cannot hold these arguments or do not fit
     /// the reply. Its log names the field. Not handled.
+    #[error("`{actor}::{method}` has another shape on the other node")]
     SchemaMismatch {
         /// The actor's name between nodes.
         actor: &'static str,
@@ -71,17 +81,25 @@ pub enum CallError {
     },
     /// The body of the request or of the reply was not a valid archive. The message was not handled
     /// in the first case, and handled in the second.
+    #[error("the request or the reply was malformed")]
     Malformed,
     /// An actor called itself in its own turn, which could only end in a timeout. Not sent.
+    #[error("an actor called itself")]
     SelfCall,
     /// The handler dropped the reply port without a reply. Handled.
+    #[error("the handler dropped the reply port without a reply")]
     NoReply,
     /// A lease has expired, or a later holder of the same lease is known. If it was the caller's
     /// lease, the message was not sent or not handled. If it was the called actor's lease, the
     /// message may have been handled, and the reply was dropped.
+    #[error("the lease of the caller or of the actor has expired")]
     LeaseExpired,
     /// The arguments take more than 8 MiB less 64 bytes, the most that one message carries to
     /// another node. Not sent.
+    #[error(
+        "the arguments take {length} bytes or more; a message to another node carries at \
+                 most {length_max}: send the value in parts"
+    )]
     TooLong {
         /// The length in bytes at which archiving stopped. The whole archive has at least as many.
         length: usize,
@@ -90,6 +108,10 @@ pub enum CallError {
     },
     /// The reply takes more than 8 MiB less 64 bytes, the most that one message carries to
     /// another node. Handled; the reply is lost.
+    #[error(
+        "the reply takes {length} bytes or more; a message to another node carries at most \
+                 {length_max}: answer in parts"
+    )]
     ReplyTooLong {
         /// The length in bytes at which archiving stopped. The whole archive has at least as many.
         length: usize,
@@ -99,23 +121,42 @@ pub enum CallError {
     /// A value could not be encoded, for this reason: the arguments (not sent) or the reply
     /// (handled, and the reply is lost). One possible cause is a reply with a part that the
     /// caller's version of the program lacks.
+    #[error("the arguments or the reply cannot be archived: {0}")]
     Unencodable(Arc<str>),
     /// A call with this [key](crate::Request::once) was handled before, and its reply was not
     /// saved. The method has not run again.
+    #[error(
+        "the request was handled before, and its reply was not saved, or has another type; \
+                 an `#[autosaved]` field or `save_with_reply` saves it"
+    )]
     AlreadyHandled,
     /// An earlier call with this idempotency key had another method or other arguments. Not
     /// handled.
+    #[error("the key of the request was used for another request; use a new key")]
     KeyReused,
     /// The idempotency key has more than 256 bytes. Not sent.
+    #[error("the key of the request has more than 256 bytes")]
     KeyTooLong,
-    /// The [first attempt](crate::durable::OnceCall::first_attempt) is older than the idempotency keys that
-    /// the actor remembers. The method has not run for this attempt, but may have run for an
-    /// earlier one.
+    /// The [first attempt](crate::durable::OnceCall::first_attempt) is older than the idempotency
+    /// keys that the actor remembers. The method has not run for this attempt, but may have run for
+    /// an earlier one.
+    #[error(
+        "the request is older than the keys that the actor keeps, so nobody knows whether \
+                 it was handled; look at the actor's state"
+    )]
     TooOld,
     /// The actor already remembers 1,000 idempotency keys. This limit applies only with a
     /// `StateStore` of your own, or while the cluster has nodes of an earlier release. Not handled.
+    #[error(
+        "the actor keeps the keys of 1,000 requests, and its store takes no further one; \
+                 spread the requests over more actors"
+    )]
     TooManyKeys,
     /// The actor has no store in which to save the idempotency key. Not handled.
+    #[error(
+        "the actor has no store for the key of the request; give its spec a `store` or a \
+                 `reminder_store`"
+    )]
     NoStore,
     /// The method has run, but its write has failed, or one of its changes could not be saved. This
     /// can happen to any method of an autosaved actor, to a `#[pipelined]` method, and to a call
@@ -124,14 +165,17 @@ pub enum CallError {
     ///
     /// An autosaved or pipelined method also gets this error from a call that it makes after a
     /// write of its own actor has failed. That call was not sent.
+    #[error("{}{}", .0, repeat_advice(.0))]
     NotSaved(SaveError),
     /// The node of a singleton, a keyed actor or a child has more calls than it can answer in time,
     /// and has refused this one. Not handled. Try again after a pause, or pass the refusal on.
     ///
     /// Calls that come from singletons, keyed actors and children have priority, and are refused
     /// last.
+    #[error("{BusyText}")]
     Busy,
     /// The caller's credential does not allow this call, for this reason. Not handled.
+    #[error("{0}")]
     Denied(Arc<str>),
 }
 
@@ -217,83 +261,17 @@ impl CallError {
     }
 }
 
-impl fmt::Display for CallError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Timeout => f.write_str("no reply within the deadline"),
-            Self::Deadlock { chain } => {
-                f.write_str("no reply within the deadline, by a deadlock: the caller waits for ")?;
-                for (index, awaited) in chain.iter().enumerate() {
-                    let which = if index == 0 { "" } else { ", which waits for " };
-                    write!(f, "{which}{awaited}")?;
-                }
-                f.write_str(", which is the caller")
-            }
-            Self::Gone => f.write_str("the actor is gone"),
-            Self::Exited(reason) => write!(f, "the actor ended before it replied: it {reason}"),
-            Self::Full => f.write_str("the actor's mailbox is full"),
-            Self::Overloaded => f.write_str(
-                "the session between the nodes is full: too much waits to be written or answered",
-            ),
-            Self::NodeDown => f.write_str("the connection to the actor's node was lost"),
-            Self::UnknownMessage { actor, method } => {
-                write!(f, "`{actor}` on the other node has no message `{method}`")
-            }
-            Self::SchemaMismatch { actor, method } => {
-                write!(f, "`{actor}::{method}` has another shape on the other node")
-            }
-            Self::Malformed => f.write_str("the request or the reply was malformed"),
-            Self::SelfCall => f.write_str("an actor called itself"),
-            Self::NoReply => f.write_str("the handler dropped the reply port without a reply"),
-            Self::LeaseExpired => {
-                f.write_str("the lease of the caller or of the actor has expired")
-            }
-            Self::TooLong { length, length_max } => write!(
-                f,
-                "the arguments take {length} bytes or more; a message to another node carries at \
-                 most {length_max}: send the value in parts"
-            ),
-            Self::ReplyTooLong { length, length_max } => write!(
-                f,
-                "the reply takes {length} bytes or more; a message to another node carries at most \
-                 {length_max}: answer in parts"
-            ),
-            Self::Unencodable(why) => {
-                write!(f, "the arguments or the reply cannot be archived: {why}")
-            }
-            Self::AlreadyHandled => f.write_str(
-                "the request was handled before, and its reply was not saved, or has another type; \
-                 an `#[autosaved]` field or `save_with_reply` saves it",
-            ),
-            Self::KeyReused => {
-                f.write_str("the key of the request was used for another request; use a new key")
-            }
-            Self::KeyTooLong => f.write_str("the key of the request has more than 256 bytes"),
-            Self::TooOld => f.write_str(
-                "the request is older than the keys that the actor keeps, so nobody knows whether \
-                 it was handled; look at the actor's state",
-            ),
-            Self::TooManyKeys => f.write_str(
-                "the actor keeps the keys of 1,000 requests, and its store takes no further one; \
-                 upgrade all nodes, or spread the requests over more actors",
-            ),
-            Self::NoStore => f.write_str(
-                "the actor has no store for the key of the request; give its spec a `store` or a \
-                 `reminder_store`",
-            ),
-            Self::NotSaved(error @ SaveError::TooLarge(_)) => error.fmt(f),
-            Self::NotSaved(error) => {
-                write!(f, "{error}; only a request with a key is safe to repeat")
-            }
-            Self::Busy => f.write_str(
-                "the actor's node is overloaded, and has not handled the call; try again later",
-            ),
-            Self::Denied(why) => f.write_str(why),
-        }
-    }
+fn awaited(chain: &[WaitStep]) -> String {
+    let steps: Vec<_> = chain.iter().map(WaitStep::to_string).collect();
+    steps.join(", which waits for ")
 }
 
-impl std::error::Error for CallError {}
+fn repeat_advice(error: &SaveError) -> &'static str {
+    match error {
+        SaveError::TooLarge(_) => "",
+        _ => "; only a request with a key is safe to repeat",
+    }
+}
 
 /// The error of a cast. The message was not sent, and is in the error.
 ///
@@ -301,22 +279,31 @@ impl std::error::Error for CallError {}
 /// drop the message first with `.map_err(quorate::Error::from)`.
 // The comment inside the next declaration is for users: the compiler quotes that line in its error
 // for a missing `Sync`.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CastError<T /* if not `Sync`, write `.map_err(quorate::Error::from)?` */> {
     /// The mailbox is full, or too many casts wait for the start of this keyed actor.
+    #[error("the actor's mailbox is full")]
     Full(T),
     /// The actor has ended and is not restarted, or a singleton has no location now.
+    #[error("the actor is gone")]
     Gone(T),
     /// The session to the actor's node is full: 16 MiB wait to be written, or that node has not
     /// yet taken the earlier casts. Or too many casts wait for the starts of keyed actors.
+    #[error("the outgoing buffer to the actor's node is full")]
     Overloaded(T),
     /// The connection to the actor's node was lost.
+    #[error("the connection to the actor's node was lost")]
     NodeDown(T),
     /// The sender's lease has expired.
+    #[error("the sender's lease has expired")]
     LeaseExpired(T),
     /// The arguments take more than 8 MiB less 64 bytes, the most that one message carries to
     /// another node.
+    #[error(
+        "the arguments take {length} bytes or more; a message to another node carries at most \
+         {length_max}: send the value in parts"
+    )]
     TooLong {
         /// The message that was not sent.
         message: T,
@@ -326,6 +313,7 @@ pub enum CastError<T /* if not `Sync`, write `.map_err(quorate::Error::from)?` *
         length_max: usize,
     },
     /// The arguments cannot be archived, because a hand-written rkyv implementation failed.
+    #[error("the arguments cannot be archived")]
     Unencodable(T),
 }
 
@@ -395,30 +383,6 @@ impl<T> fmt::Debug for CastError<T> {
         f.write_str(self.name())
     }
 }
-
-impl<T> fmt::Display for CastError<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Full(_) => "the actor's mailbox is full",
-            Self::Gone(_) => "the actor is gone",
-            Self::Overloaded(_) => "the outgoing buffer to the actor's node is full",
-            Self::NodeDown(_) => "the connection to the actor's node was lost",
-            Self::LeaseExpired(_) => "the sender's lease has expired",
-            Self::TooLong {
-                length, length_max, ..
-            } => {
-                return write!(
-                    f,
-                    "the arguments take {length} bytes or more; a message to another node carries \
-                     at most {length_max}: send the value in parts"
-                );
-            }
-            Self::Unencodable(_) => "the arguments cannot be archived",
-        })
-    }
-}
-
-impl<T> std::error::Error for CastError<T> {}
 
 /// Why a request was certainly not handled. A redirected ref may send it to the next location.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,8 +7,9 @@ use std::fmt;
 use std::hash::{BuildHasher as _, RandomState};
 
 use crate::actor::durable::ReadError;
-use crate::runtime::private_text::{PrivateText, quotes_panic};
+use crate::runtime::private_text::PrivateText;
 use crate::storage::SaveError;
+use crate::upgrade::{is_busy_text, quotes_panic};
 
 /// The pause that a refused client is asked to make.
 #[cfg(feature = "axum")]
@@ -17,6 +18,8 @@ const RETRY_AFTER_SECONDS: u16 = 1;
 /// response. A separate field is not used, because it would change how this type is encoded between
 /// nodes.
 const PRIVATE: char = '\u{2063}';
+/// The mark of an error that was made of `CallError::Busy`. It is invisible too.
+const BUSY: char = '\u{2064}';
 /// The text that stands for an error of an unknown type.
 pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it here";
 
@@ -91,6 +94,16 @@ impl HandlerError {
         Self::new(status, format!("{PRIVATE}{text}"))
     }
 
+    pub(crate) fn busy(status: u16, text: &str) -> Self {
+        Self::new(status, format!("{BUSY}{text}"))
+    }
+
+    /// Returns whether an overloaded node has refused a call, so that a client should try again.
+    #[doc(hidden)]
+    pub fn is_busy(&self) -> bool {
+        self.text.starts_with(BUSY) || is_busy_text(&self.text)
+    }
+
     /// Returns whether the text is only for operators.
     #[doc(hidden)]
     pub fn is_private(&self) -> bool {
@@ -98,7 +111,7 @@ impl HandlerError {
     }
 
     fn unmarked_text(&self) -> &str {
-        self.text.trim_start_matches(PRIVATE)
+        self.text.trim_start_matches([PRIVATE, BUSY])
     }
 }
 
@@ -142,9 +155,8 @@ impl axum_core::response::IntoResponse for HandlerError {
                 format!("the request has failed; the server's log has the reason under {id}");
             return (status, text).into_response();
         }
-        let is_busy = self.text == super::CallError::Busy.to_string();
-        let mut response = (status, self.text).into_response();
-        if is_busy {
+        let mut response = (status, self.to_string()).into_response();
+        if self.is_busy() {
             (response.headers_mut()).insert(http::header::RETRY_AFTER, RETRY_AFTER_SECONDS.into());
         }
         response
@@ -155,7 +167,7 @@ impl fmt::Display for HandlerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.text.strip_prefix(PRIVATE) {
             Some(text) => write!(f, "{}", PrivateText(text)),
-            None => f.write_str(&self.text),
+            None => f.write_str(self.unmarked_text()),
         }
     }
 }
@@ -200,5 +212,7 @@ mod tests {
         assert_eq!(busy.status(), 503);
         assert_eq!(busy.headers()["retry-after"], "1");
         assert!(!timeout.headers().contains_key("retry-after"));
+        let wrapped = HandlerError::from(crate::Error::from(CallError::Busy));
+        assert!(wrapped.is_busy());
     }
 }

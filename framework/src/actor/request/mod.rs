@@ -96,8 +96,8 @@ impl<'a, M: Method> Request<'a, M> {
     /// clock would slow each call down.
     ///
     /// A deadline does not interrupt code that blocks its thread. When the caller runs the handler
-    /// [inline](crate::sending::InlineCalls), the call lasts until the handler returns or waits, however
-    /// short the timeout. Declare actors that block `#[actor(inline_calls = off)]`.
+    /// [inline](crate::sending::InlineCalls), the call lasts until the handler returns or waits,
+    /// however short the timeout. Declare actors that block `#[actor(inline_calls = off)]`.
     ///
     /// If the reply has arrived by the time the call is polled, it is returned, even after the
     /// deadline.

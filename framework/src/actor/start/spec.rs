@@ -290,8 +290,9 @@ impl<A: Actor> ChildSpec<A> {
         self
     }
 
-    /// Sets the greatest number of waiting messages, from 1 to [`MAILBOX_MAX`](crate::sending::MAILBOX_MAX).
-    /// A value outside of these is replaced by the nearest.
+    /// Sets the greatest number of waiting messages, from 1 to
+    /// [`MAILBOX_MAX`](crate::sending::MAILBOX_MAX). A value outside of these is replaced by the
+    /// nearest.
     #[inline]
     pub fn mailbox(mut self, bound: usize) -> Self {
         match &mut self.custom {

@@ -10,35 +10,53 @@ use crate::id::ActorId;
 ///
 /// An actor whose own lease has expired is [`Failed`](Self::Failed) with
 /// [`ExitReason::LeaseExpired`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
     /// The start returned an error, panicked, or was interrupted by a request to stop.
+    #[error("the actor did not start: it {0}")]
     Failed(ExitReason),
     /// A child of the supervisor did not start. The children before it were stopped in reverse
     /// order.
+    #[error("the supervisor did not start: its child `{child}` {reason}")]
     Child {
         /// The child's id.
         child: Arc<str>,
         /// The reason.
         reason: ExitReason,
     },
-    /// `#[init]` returned `None` or [`Start::Ignore`](crate::lifecycle::Start::Ignore): the actor is not
-    /// wanted (OTP: ignore).
+    /// `#[init]` returned `None` or [`Start::Ignore`](crate::lifecycle::Start::Ignore): the actor
+    /// is not wanted (OTP: ignore).
+    #[error("the actor did not start: its `#[init]` returned `None` or `Start::Ignore`")]
     Ignored,
     /// Another actor of the system has this name.
+    #[error(
+        "the name `{0}` belongs to another actor of the system: stop that actor first, \
+                 or choose another name"
+    )]
     NameTaken(&'static str),
     /// Two children of one supervisor have this id.
+    #[error("two children of the supervisor have the id `{0}`: rename one of them")]
     DuplicateChild(Arc<str>),
     /// The supervisor has a child with this id, which runs or is being restarted (OTP:
     /// already_started).
+    #[error("the supervisor already runs a child with this id: actor {0}")]
     AlreadyStarted(ActorId),
     /// The supervisor has a child with this id, which does not run (OTP: already_present). Start it
     /// again, or delete it.
+    #[error(
+        "the supervisor has a child with this id, which does not run: start it again with \
+                 `restart_child`, or delete it with `delete_child`"
+    )]
     AlreadyPresent,
     /// The dynamic supervisor has reached its limit (OTP: max_children).
+    #[error(
+        "the supervisor has reached its limit of children: raise `max_children`, or wait \
+                 until a child ends"
+    )]
     MaxChildren,
     /// The spec contradicts itself, or does not fit its supervisor.
+    #[error("the spec of `{child}` is invalid: {problem}")]
     Spec {
         /// The id of the child, or that of the supervisor itself.
         child: Arc<str>,
@@ -46,16 +64,26 @@ pub enum StartError {
         problem: SpecProblem,
     },
     /// The supervisor has ended and is not restarted.
+    #[error("the supervisor has ended and is not restarted")]
     SupervisorGone,
     /// The system was shut down.
+    #[error("the system was shut down and starts no more actors")]
     SystemDown,
     /// The lease of the calling actor has expired, so it may not start actors.
+    #[error("the actor did not start: the lease of the calling actor has expired")]
     LeaseExpired,
     /// An actor with a lease has called [`spawn_child`](crate::Context::spawn_child). Its child
     /// could act beside the next holder of that lease.
+    #[error(
+        "an actor with a lease cannot own children, which could act beside its next \
+                 instance: use a task, a keyed actor or a cluster supervisor"
+    )]
     OwnerHasLease,
     /// The child of [`spawn_child`](crate::Context::spawn_child) would have more than 256 owners
     /// above it.
+    #[error(
+        "the child would have more than 256 owners above it: let one actor own the whole chain"
+    )]
     TooManyOwners,
 }
 
@@ -69,59 +97,6 @@ impl StartError {
         )))
     }
 }
-
-impl fmt::Display for StartError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Failed(reason) => write!(f, "the actor did not start: it {reason}"),
-            Self::Child { child, reason } => write!(
-                f,
-                "the supervisor did not start: its child `{child}` {reason}"
-            ),
-            Self::Ignored => f.write_str(
-                "the actor did not start: its `#[init]` returned `None` or `Start::Ignore`",
-            ),
-            Self::NameTaken(name) => write!(
-                f,
-                "the name `{name}` belongs to another actor of the system: stop that actor first, \
-                 or choose another name"
-            ),
-            Self::DuplicateChild(id) => write!(
-                f,
-                "two children of the supervisor have the id `{id}`: rename one of them"
-            ),
-            Self::AlreadyStarted(actor) => write!(
-                f,
-                "the supervisor already runs a child with this id: actor {actor}"
-            ),
-            Self::AlreadyPresent => f.write_str(
-                "the supervisor has a child with this id, which does not run: start it again with \
-                 `restart_child`, or delete it with `delete_child`",
-            ),
-            Self::MaxChildren => f.write_str(
-                "the supervisor has reached its limit of children: raise `max_children`, or wait \
-                 until a child ends",
-            ),
-            Self::Spec { child, problem } => {
-                write!(f, "the spec of `{child}` is invalid: {problem}")
-            }
-            Self::SupervisorGone => f.write_str("the supervisor has ended and is not restarted"),
-            Self::SystemDown => f.write_str("the system was shut down and starts no more actors"),
-            Self::LeaseExpired => {
-                f.write_str("the actor did not start: the lease of the calling actor has expired")
-            }
-            Self::TooManyOwners => f.write_str(
-                "the child would have more than 256 owners above it: let one actor own the whole chain",
-            ),
-            Self::OwnerHasLease => f.write_str(
-                "an actor with a lease cannot own children, which could act beside its next \
-                 instance: use a task, a keyed actor or a cluster supervisor",
-            ),
-        }
-    }
-}
-
-impl std::error::Error for StartError {}
 
 /// An error in the spec of a supervisor or of its child.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use crate::header::exit::ExitReason;
 
 /// The reason why a stream was cut off. The items before the error have arrived in order and
 /// without a gap, and no further item will arrive. To go on, call the method again.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum StreamError {
     /// The actor has ended or moved, its source has panicked, or its node is out of reach.
@@ -15,7 +15,8 @@ pub enum StreamError {
     /// [`ExitReason::Gone`] says that the stream has another reader, was not read within 30 s of
     /// leaving its node, or comes from a saved state or a [`once`](crate::Request::once) call.
     Interrupted(ExitReason),
-    /// The sender was dropped without [`finish`](crate::streams::StreamSender::finish), or a save failed.
+    /// The sender was dropped without [`finish`](crate::streams::StreamSender::finish), or a save
+    /// failed.
     Abandoned,
     /// The actor, or the session to its node, has too many streams. No item was delivered.
     TooMany,
@@ -25,11 +26,13 @@ pub enum StreamError {
 }
 
 /// The reason why an item was not sent, with the item.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StreamSendError<T> {
     /// The stream has as many unread items as its capacity.
+    #[error("the item was not sent: the stream is full")]
     Full(T),
     /// The reader is gone, or the stream has ended.
+    #[error("the item was not sent: the stream has ended, or has lost its reader")]
     Closed(T),
 }
 
@@ -49,8 +52,6 @@ impl fmt::Display for StreamError {
     }
 }
 
-impl std::error::Error for StreamError {}
-
 /// Leaves out the item, which need not be `Debug`.
 impl<T> fmt::Debug for StreamSendError<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -60,16 +61,3 @@ impl<T> fmt::Debug for StreamSendError<T> {
         })
     }
 }
-
-impl<T> fmt::Display for StreamSendError<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Full(_) => "the item was not sent: the stream is full",
-            Self::Closed(_) => {
-                "the item was not sent: the stream has ended, or has lost its reader"
-            }
-        })
-    }
-}
-
-impl<T> std::error::Error for StreamSendError<T> {}

@@ -7,10 +7,6 @@ use crate::actor::cell::incarnation::Exit;
 use crate::actor::context::AnyContext;
 use crate::header::exit::ExitReason;
 
-/// The start of the exit reason of an actor that was stopping normally, but whose last write
-/// failed.
-pub const LAST_WRITE_FAILED: &str = "it was to stop, but its last write is not saved";
-
 impl AnyContext<'_> {
     pub(crate) fn verdict_on(&mut self, exit: &Exit) -> Option<TurnVerdict> {
         Some(self.turn()?.decide(Some(ActorEnd::of(exit.reason()))))
@@ -40,8 +36,11 @@ impl AnyContext<'_> {
         if !exit.reason().is_expected() || has_successor || next == Some(Continuation::Stop) {
             return;
         }
+        durable.record().store().note_unsaved_end();
         let why = durable.turn().why_not_saved();
-        let reason = ExitReason::error(format_args!("{LAST_WRITE_FAILED}: {why}"));
+        let reason = ExitReason::error(format_args!(
+            "it was to stop, but its last write is not saved: {why}"
+        ));
         header.set_ending(&reason);
         *exit = match exit {
             Exit::Excused(_) => Exit::Excused(reason),

@@ -17,9 +17,7 @@ use crate::actor::context::{AnyContext, Context};
 use crate::actor::durable::{Events, autosave, reset_field};
 use crate::actor::request::reply::{Port, ReplyPort};
 use crate::actor::upgrade::warn_of_nested_error;
-
-/// The start of the text with which a subscription is refused if its method has ended the actor.
-pub(crate) const METHOD_ENDED: &str = "its method ";
+use crate::upgrade::refusal_by_end;
 
 /// The port of any reply but [`Events`].
 pub trait PlainReply<T> {
@@ -93,7 +91,6 @@ pub fn end_inline_method<A: Actor, T>(
 /// Prepares the port for a method that takes it as an argument, so that its answer is observed.
 /// [`end_port_method`] must be called after the method.
 #[inline]
-#[must_use]
 pub fn watch_port<A: Actor, T: Send + 'static>(
     mut port: ReplyPort<T>,
     cx: &mut Context<A>,
@@ -145,7 +142,7 @@ fn note_answer(answer: &Weak<PortAnswer>, error: Option<ReplyError<'_>>) -> bool
 fn refusal_of_subscriber(cx: &AnyContext<'_>) -> Option<String> {
     let reason = cx.exit()?;
     let facts = TurnFacts::of_subscription(ActorEnd::of(reason));
-    (facts.decide().answer == TurnAnswer::Exited).then(|| format!("{METHOD_ENDED}{reason}"))
+    (facts.decide().answer == TurnAnswer::Exited).then(|| refusal_by_end(reason))
 }
 
 /// Each `note_` method returns whether the `#[saved]` field must be reset.

@@ -22,8 +22,6 @@ mod reply_error;
 pub(crate) mod sends;
 mod verdict;
 
-pub use self::exit::LAST_WRITE_FAILED;
-pub(crate) use self::method_end::METHOD_ENDED;
 pub use self::method_end::{PlainReply, end_inline_method, end_port_method, watch_port};
 pub(crate) use self::record::TurnRecord;
 pub(crate) use self::repetitions::Repetitions;

@@ -24,9 +24,10 @@ impl<A: Actor> Context<A> {
     /// Returns the number of this attempt at the present message, from 1.
     ///
     /// A [reminder](Self::remind) saves its count. The attempts of a [durable
-    /// message](crate::durable::Saving::send) and of a [`once`](crate::Request::once) call are counted in
-    /// the memory of the receiver's node, so their count may begin again, as after a move. Even the
-    /// number 1 does not prove that the method has not run before. Other messages always have 1.
+    /// message](crate::durable::Saving::send) and of a [`once`](crate::Request::once) call are
+    /// counted in the memory of the receiver's node, so their count may begin again, as after a
+    /// move. Even the number 1 does not prove that the method has not run before. Other messages
+    /// always have 1.
     pub fn attempt(&self) -> u32 {
         let earlier = self
             .durable_ref()

@@ -1,4 +1,5 @@
-//! The parts of an actor that serve only an upgrade from 0.1.4. The next release deletes this folder.
+//! The parts of an actor that serve only an upgrade from 0.1.4. The next release deletes this
+//! folder.
 
 use crate::actor::context::AnyContext;
 

@@ -56,24 +56,6 @@ pub(super) fn text_of(word: &str, input: Input<'_>, at: usize) -> Result<Option<
     }))
 }
 
-/// Encodes bytes by RFC 4648, with padding.
-pub(super) fn base64(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let digits = bytes.chunks(3).flat_map(|chunk| {
-        let bits = (0..3).fold(0, |bits, at| {
-            bits << 8 | usize::from(*chunk.get(at).unwrap_or(&0))
-        });
-        (0..4).map(move |at| {
-            if at > chunk.len() {
-                b'='
-            } else {
-                DIGITS[bits >> (18 - 6 * at) & 63]
-            }
-        })
-    });
-    digits.map(char::from).collect()
-}
-
 fn decimal(mantissa: i128, scale: usize) -> String {
     let mut digits = format!("{:0width$}", mantissa.unsigned_abs(), width = scale + 1);
     if scale > 0 {

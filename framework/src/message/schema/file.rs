@@ -24,6 +24,7 @@
 use std::fmt;
 
 use super::Layout;
+use crate::runtime::text::without_bom;
 
 /// The contents of a schema file.
 #[derive(Clone, Debug, Default)]
@@ -46,7 +47,11 @@ pub(crate) struct SchemaLine {
 pub(crate) struct Subject(String);
 
 /// A line of a schema file is not valid.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "line {line} of the schema file {problem}; restore it from version control, and after \
+             a merge conflict keep the lines of both sides"
+)]
 pub struct SchemaFileError {
     line: usize,
     problem: String,
@@ -58,7 +63,7 @@ impl SchemaFile {
     /// # Errors
     /// The first line that is not valid.
     pub fn parse(text: &str) -> Result<Self, SchemaFileError> {
-        let lines = (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim));
+        let lines = (1..).zip(without_bom(text).lines().map(str::trim));
         let lines = lines.filter(|(_, text)| !text.is_empty() && !text.starts_with('#'));
         let parse = |(line, text)| {
             SchemaLine::parse(line, text).map_err(|problem| SchemaFileError { line, problem })
@@ -148,16 +153,3 @@ impl fmt::Display for SchemaLine {
             .try_for_each(|reply| write!(f, " {reply}"))
     }
 }
-
-impl fmt::Display for SchemaFileError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { line, problem } = self;
-        write!(
-            f,
-            "line {line} of the schema file {problem}; restore it from version control, and after \
-             a merge conflict keep the lines of both sides"
-        )
-    }
-}
-
-impl std::error::Error for SchemaFileError {}

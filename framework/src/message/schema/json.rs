@@ -3,6 +3,8 @@
 
 use std::fmt::{Display, Write as _};
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+
 use super::display;
 use super::input::{Budget, Input, damaged};
 use super::layout::{LaidField, LaidVariant, Layout, Structure};
@@ -75,7 +77,7 @@ impl Json<'_> {
                 None => self.value(form, at),
             },
             (Structure::List(element), "vec") if element.word == "u8" => {
-                self.string(&display::base64(input.byte_list(at)?))
+                self.string(&BASE64_STANDARD.encode(input.byte_list(at)?))
             }
             (Structure::List(element), word) => {
                 let (start, count) = input.list(at)?;

@@ -73,7 +73,7 @@ pub(super) enum Step {
 }
 
 /// The reason why a type or a value is not converted.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct Mismatch {
     /// The path of the field, such as `.lines.sku`. Empty for the whole value.
     pub(crate) path: String,
@@ -442,5 +442,3 @@ impl fmt::Display for Mismatch {
         }
     }
 }
-
-impl std::error::Error for Mismatch {}

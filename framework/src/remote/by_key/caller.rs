@@ -55,9 +55,8 @@ impl EarlyRedirector {
     /// Asks `owner`, a redirected ref, for the actor of a key, and sends early calls meanwhile.
     ///
     /// Returns `None` if the caller must ask the owner with an ordinary message instead. That is
-    /// the case if the owner is not on a node for which `is_far` is true, or if its node runs an
-    /// earlier release. The inner `None` means that the node is overloaded, and could not start the
-    /// actor within `timeout`.
+    /// the case if the owner is not on a node for which `is_far` is true. The inner `None` means
+    /// that the node is overloaded, and could not start the actor within `timeout`.
     pub async fn open_key<O: Actor>(
         &self,
         system: &System,

@@ -75,8 +75,8 @@ pub(super) struct Delivery {
 }
 
 impl Delivery {
-    pub(super) fn new(session: Arc<OpenSession>, system: System, has_flow_control: bool) -> Self {
-        let (mut backlogs, mut waits) = (Backlogs::new(has_flow_control), JoinSet::new());
+    pub(super) fn new(session: Arc<OpenSession>, system: System) -> Self {
+        let (mut backlogs, mut waits) = (Backlogs::new(), JoinSet::new());
         let mut recipients = BTreeMap::new();
         for (target, delivered) in system.nodes().ended_sessions.backlogs_of(session.peer()) {
             if let Some(to) = system.nodes().exported(target) {
@@ -361,10 +361,7 @@ impl Delivery {
 
     /// Logs casts that the peer has refused. Their senders do not wait, and so cannot be told.
     pub(super) fn log_dead_letter(&self, refused: &Refused) {
-        // An earlier release refuses announcements of schemas, which is harmless.
-        if refused.id != schemas::ID {
-            self.log_lost(refused, "a cast to another node was not handled");
-        }
+        self.log_lost(refused, "a cast to another node was not handled");
     }
 
     #[cold]

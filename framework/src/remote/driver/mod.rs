@@ -38,7 +38,6 @@ use tokio::task::JoinHandle;
 
 use self::open_session::{FLUSH_TIMEOUT, OpenSession};
 use self::reader::Reader;
-use super::handshake::Features;
 use super::incoming::Incoming;
 use super::session::{CloseReason, Heartbeat};
 use super::transport::peer_check::SessionTerms;
@@ -48,8 +47,8 @@ use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
 use crate::runtime::erased::{BoxFuture, erased};
 
-/// A connection after its handshake, with the features of the peer and the terms of its session.
-pub(super) type Handshaken = (Connection, Features, SessionTerms);
+/// A connection after its handshake, with the terms of its session.
+pub(super) type Handshaken = (Connection, SessionTerms);
 
 /// Opens a session on the system's runtime. Frames that are sent before there is a `connection`
 /// wait in the session's buffer.
@@ -77,14 +76,13 @@ pub(crate) fn open<P: Send + 'static>(
                 Err(io::ErrorKind::TimedOut.into())
             }
         };
-        let attached = connected.and_then(|(mut connection, features, terms)| {
-            session.set_features(features);
+        let attached = connected.and_then(|(mut connection, terms)| {
             session.set_guard(terms.guard);
             connection.attach()?;
-            Ok((connection, features, terms.withdrawn))
+            Ok((connection, terms.withdrawn))
         });
         match attached {
-            Ok((connection, features, withdrawn)) => {
+            Ok((connection, withdrawn)) => {
                 session.session().handle_bytes(Instant::now());
                 let ends = [connection.untrusted(), withdrawn];
                 let close_untrusted = async {
@@ -94,7 +92,7 @@ pub(crate) fn open<P: Send + 'static>(
                     std::future::pending::<()>().await;
                 };
                 tokio::select! {
-                    () = drive(Arc::clone(&session), connection, features, system) => {}
+                    () = drive(Arc::clone(&session), connection, system) => {}
                     () = close_untrusted => {}
                 }
             }
@@ -114,12 +112,7 @@ fn first_of(mut ends: [Option<BoxFuture<'static, ()>>; 2]) -> impl Future<Output
 }
 
 /// Reads and writes until the session ends, then flushes what is left.
-async fn drive(
-    session: Arc<OpenSession>,
-    connection: Connection,
-    features: Features,
-    system: System,
-) {
+async fn drive(session: Arc<OpenSession>, connection: Connection, system: System) {
     let mut incoming = Incoming::new();
     if connection.is_protected() {
         session.outgoing().protect();
@@ -133,12 +126,7 @@ async fn drive(
     let (monitor, watcher) = (MonitorId::next(), Arc::clone(&session));
     let root = system.root().header();
     root.monitor(Watcher::new(monitor, move |_| watcher.end_with_system()));
-    let mut reader = Reader::new(
-        Arc::clone(&session),
-        system.clone(),
-        incoming,
-        features.has_flow_control,
-    );
+    let mut reader = Reader::new(Arc::clone(&session), system.clone(), incoming);
     let _demonitors = DemonitorOnDrop(system.clone(), monitor);
     let reading = system.receiving(reader.read(reading)).await;
     // Another thread may be closing the session, and may not have set the reason yet. `reader.end`

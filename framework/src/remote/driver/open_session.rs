@@ -29,7 +29,6 @@ use crate::remote::protocol::session::{NotEntered, Session};
 use crate::remote::streams::{self, SessionStreams};
 use crate::remote::wire::convert;
 use crate::remote::wire::frame::{Frame, Outcome, Reply, RequestHead};
-use crate::remote::wire::handshake::Features;
 use crate::remote::wire::header::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX};
 use crate::remote::wire::outgoing::{AppendError, BATCH_BYTES, OUTGOING_BYTES_MAX, Outgoing};
 use crate::remote::{CloseReason, Heartbeat};
@@ -51,13 +50,6 @@ pub(crate) struct OpenSession {
     guarded: OnceLock<Arc<GuardedPeer>>,
     session: Mutex<Session<DriverHandles>>,
     outgoing: Mutex<Outgoing>,
-    /// The encoding of refs that the peer can decode: with the actor's name, or only its address.
-    /// Set after the handshake, while `outgoing` is locked.
-    ref_form: OnceLock<Form>,
-    /// A second copy of the frames in `outgoing`, with refs in [`Form::Address`], kept until
-    /// `ref_form` is known. It replaces `outgoing` if the peer needs that form. Locked after
-    /// `outgoing`.
-    fallback: Mutex<Outgoing>,
     pub(super) writer: Writer,
     pub(crate) streams: SessionStreams,
     pub(super) metrics: SessionMetrics,
@@ -89,8 +81,6 @@ impl OpenSession {
             guarded: OnceLock::new(),
             session: Mutex::new(Session::new(now, heartbeat)),
             outgoing: Mutex::new(Outgoing::new()),
-            ref_form: OnceLock::new(),
-            fallback: Mutex::default(),
             writer: Writer::new(),
             streams: SessionStreams::new(Weak::clone(session)),
             written: Notify::new(),
@@ -121,23 +111,6 @@ impl OpenSession {
     /// Locks the batch. If a user's serialiser panics under this lock, the batch stays valid.
     pub(crate) fn outgoing(&self) -> MutexGuard<'_, Outgoing> {
         self.outgoing.lock()
-    }
-
-    /// Notes the features of the peer, before the first frame is written.
-    pub(super) fn set_features(&self, features: Features) {
-        let (mut outgoing, form) = (self.outgoing(), features.ref_form);
-        let fallback = std::mem::take(&mut *self.fallback.lock());
-        if self.ref_form.set(form).is_ok() && form == Form::Address {
-            *outgoing = fallback;
-        }
-        self.streams.set_runs(features.reads_runs);
-        if features.reads_series {
-            outgoing.allow_series();
-        }
-        if !features.has_flow_control {
-            // No waker is lost: before the handshake no actor has a limit, so no sender waits.
-            outgoing.credits.lift_all();
-        }
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -332,16 +305,15 @@ impl OpenSession {
     /// A short archive is written straight into the batch, and so under its lock. A long one is
     /// written to a buffer of its own first, so that other senders do not wait for it.
     pub(super) fn send_archive(&self, head: &Head, encode: Encode<'_>) -> Result<(), SendError> {
-        // Before the handshake a long archive is written under the lock too, once in each form.
-        let form = self.ref_form.get();
-        let length_max = form.map_or(ARCHIVE_BYTES_MAX, |_| IN_BATCH_BYTES_MAX);
-        let in_batch = |bytes: &mut AlignedVec<16>| encode(&mut FrameBuf::new(bytes, length_max));
-        let form = match (self.append_archive(head, form.is_some(), in_batch), form) {
-            (Err(SendError::Encode(error)), Some(form)) if error.too_long().is_some() => form,
-            (appended, _) => return appended,
-        };
+        let in_batch =
+            |bytes: &mut AlignedVec<16>| encode(&mut FrameBuf::new(bytes, IN_BATCH_BYTES_MAX));
+        match self.append_archive(head, true, in_batch) {
+            Err(SendError::Encode(error)) if error.too_long().is_some() => {}
+            appended => return appended,
+        }
         let mut archive = AlignedVec::new();
-        form.scope(|| encode(&mut FrameBuf::new(&mut archive, ARCHIVE_BYTES_MAX)))
+        Form::Message
+            .scope(|| encode(&mut FrameBuf::new(&mut archive, ARCHIVE_BYTES_MAX)))
             .map_err(SendError::Encode)?;
         self.append_archive(head, false, |bytes| {
             bytes.extend_from_slice(&archive);
@@ -387,22 +359,11 @@ impl OpenSession {
 
     pub(crate) fn append<E>(
         &self,
-        mut append: impl FnMut(&mut Outgoing) -> Result<(), E>,
+        append: impl FnOnce(&mut Outgoing) -> Result<(), E>,
     ) -> Result<(), E> {
         let mut outgoing = self.outgoing();
         let was_empty = outgoing.is_empty();
-        if let Some(form) = self.ref_form.get() {
-            form.scope(|| append(&mut outgoing))?;
-        } else {
-            Form::Message.scope(|| append(&mut outgoing))?;
-            let mut fallback = self.fallback.lock();
-            if Form::Address.scope(|| append(&mut fallback)).is_err() {
-                // Some ref has no known address. The frame is already accepted, so it is sent with
-                // the ref's name. A peer that cannot decode names sees a ref to a node that is
-                // down.
-                let _ = Form::Message.scope(|| append(&mut fallback));
-            }
-        }
+        Form::Message.scope(|| append(&mut outgoing))?;
         let is_batch = outgoing.has_batch();
         if is_batch {
             self.metrics.set_queued(outgoing.waiting_bytes());

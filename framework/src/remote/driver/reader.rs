@@ -52,14 +52,9 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) fn new(
-        session: Arc<OpenSession>,
-        system: System,
-        incoming: Incoming,
-        has_flow_control: bool,
-    ) -> Self {
+    pub(super) fn new(session: Arc<OpenSession>, system: System, incoming: Incoming) -> Self {
         Self {
-            delivery: Delivery::new(Arc::clone(&session), system.clone(), has_flow_control),
+            delivery: Delivery::new(Arc::clone(&session), system.clone()),
             session,
             system,
             incoming,

@@ -10,9 +10,7 @@ use super::session::{Heartbeat, Session};
 use crate::remote::wire::code;
 use crate::remote::wire::frame::{Frame, Outcome, Refused, Reply, RequestHead};
 use crate::remote::wire::header::FrameError;
-
-/// The text that precedes the number of the last call read, in the goodbye of a shutdown (W45).
-const LAST_CALL: &str = "; last call read: ";
+use crate::upgrade;
 
 /// The reason for a session's end.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,7 +72,7 @@ impl CloseReason {
     pub(crate) fn goodbye_after(last_call: u64) -> Outcome {
         Outcome {
             code: code::goodbye::SHUTDOWN,
-            detail: format!("{}{LAST_CALL}{last_call}", Self::Shutdown),
+            detail: upgrade::with_last_call(&Self::Shutdown, last_call),
         }
     }
 
@@ -82,7 +80,7 @@ impl CloseReason {
     pub(crate) fn last_call(&self) -> Option<u64> {
         match self {
             Self::Goodbye(outcome) if outcome.code == code::goodbye::SHUTDOWN => {
-                outcome.detail.rsplit_once(LAST_CALL)?.1.parse().ok()
+                upgrade::last_call_in(&outcome.detail)
             }
             _ => None,
         }

@@ -2,9 +2,9 @@
 //! rkyv). Each archive is preceded by its length (`u32`), and by zeros up to a multiple of 16. Pure
 //! code.
 //!
-//! Each archive contains a *run* of items, encoded like a vector. For a reader that does not
-//! understand runs, or that needs a conversion, it contains a single item instead. A run that
-//! cannot be encoded is split, so that the items before a bad item are still delivered.
+//! Each archive contains a *run* of items, encoded like a vector. For a reader that needs a
+//! conversion, it contains a single item instead. A run that cannot be encoded is split, so that
+//! the items before a bad item are still delivered.
 
 use std::ops::Range;
 

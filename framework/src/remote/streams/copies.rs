@@ -98,10 +98,7 @@ pub(super) fn hash_of(schema: &OwnSchema) -> u64 {
 #[cold]
 fn begin(session: &OpenSession, is_sent: bool) {
     let (stream, streams) = (STREAM.take(), &session.streams);
-    let session = streams
-        .session
-        .upgrade()
-        .filter(|_| is_sent && streams.has_runs());
+    let session = streams.session.upgrade().filter(|_| is_sent);
     let Some(((number, stream), session)) = stream.zip(session) else {
         return;
     };

@@ -29,7 +29,7 @@ mod receiving;
 mod sending;
 mod window;
 
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 
@@ -64,8 +64,6 @@ const SESSION_STREAMS_MAX: usize = CALLS_MAX / 2;
 /// The claimed streams of one session.
 pub(super) struct SessionStreams {
     session: Weak<OpenSession>,
-    /// Whether the peer can decode runs and copies. Set after the handshake.
-    has_runs: OnceLock<bool>,
     sent: sending::SentStreams,
     copied: copies::CopiedBytes,
     received: Mutex<arrived::ReceivedStreams>,
@@ -75,19 +73,10 @@ impl SessionStreams {
     pub(super) fn new(session: Weak<OpenSession>) -> Self {
         Self {
             session,
-            has_runs: OnceLock::new(),
             sent: sending::SentStreams::default(),
             copied: copies::CopiedBytes::default(),
             received: Mutex::default(),
         }
-    }
-
-    pub(super) fn set_runs(&self, has_runs: bool) {
-        self.has_runs.get_or_init(|| has_runs);
-    }
-
-    fn has_runs(&self) -> bool {
-        self.has_runs.get() == Some(&true)
     }
 }
 

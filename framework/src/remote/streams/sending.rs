@@ -106,7 +106,7 @@ pub(super) fn begin(
         session: Arc::clone(session),
         number,
         conversion: None,
-        runs: session.streams.has_runs().then(RunLength::new),
+        runs: Some(RunLength::new()),
         copied: 0,
         last_length: 0,
     };

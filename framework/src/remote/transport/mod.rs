@@ -13,6 +13,6 @@ pub(super) mod refusal_log;
 pub(super) mod socket;
 pub(super) mod tcp;
 #[cfg(feature = "tls")]
-pub(super) mod tls;
+pub(crate) mod tls;
 #[cfg(feature = "tls")]
 mod tls_name;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use crate::actor::request::guard::SessionGuard;
+use crate::remote::wire::handshake::HelloError;
 use crate::runtime::erased::BoxFuture;
 
 /// The other end of a connection, as a [check](PeerCheck) sees it.
@@ -37,7 +38,7 @@ pub struct SessionTerms {
     pub withdrawn: Option<BoxFuture<'static, ()>>,
 }
 
-type Check = dyn Fn(&PeerInfo) -> Result<SessionTerms, String> + Send + Sync;
+type Check = dyn Fn(&PeerInfo) -> Result<SessionTerms, HelloError> + Send + Sync;
 
 /// Decides whether another node may open a session. By default all nodes may.
 ///
@@ -50,18 +51,21 @@ pub struct PeerCheck(Option<Arc<Check>>);
 impl PeerCheck {
     /// Creates a check. It must not block.
     pub fn new(check: impl Fn(&PeerInfo) -> Result<(), String> + Send + Sync + 'static) -> Self {
-        Self::with_terms(move |peer| check(peer).map(|()| SessionTerms::default()))
+        Self::with_terms(move |peer| match check(peer) {
+            Ok(()) => Ok(SessionTerms::default()),
+            Err(reason) => Err(HelloError::Denied { reason }),
+        })
     }
 
     /// Creates a check that also sets the terms of each session.
     #[doc(hidden)]
     pub fn with_terms(
-        check: impl Fn(&PeerInfo) -> Result<SessionTerms, String> + Send + Sync + 'static,
+        check: impl Fn(&PeerInfo) -> Result<SessionTerms, HelloError> + Send + Sync + 'static,
     ) -> Self {
         Self(Some(Arc::new(check)))
     }
 
-    pub(crate) fn check(&self, peer: &PeerInfo) -> Result<SessionTerms, String> {
+    pub(crate) fn check(&self, peer: &PeerInfo) -> Result<SessionTerms, HelloError> {
         let unchecked = || Ok(SessionTerms::default());
         self.0.as_ref().map_or_else(unchecked, |check| check(peer))
     }

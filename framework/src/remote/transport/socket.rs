@@ -30,10 +30,11 @@ pub(crate) type OptionalTls = Option<Tls>;
 #[cfg(not(feature = "tls"))]
 pub(crate) type OptionalTls = Option<std::convert::Infallible>;
 
-/// Returns the reason when TLS has failed, in words. `None` for an error of the connection itself.
-pub(crate) fn untrusted_reason(error: &io::Error) -> Option<String> {
+/// Returns the reason when TLS has failed, in words, and whether an issuer is unknown. `None` for
+/// an error of the connection itself.
+pub(crate) fn untrusted_reason(error: &io::Error) -> Option<(String, bool)> {
     #[cfg(feature = "tls")]
-    return super::tls::explain_io(error);
+    return super::tls::explain_io(error).map(|it| (it, super::tls::is_unknown_issuer(error)));
     #[cfg(not(feature = "tls"))]
     {
         let _ = error;

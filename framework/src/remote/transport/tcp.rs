@@ -39,7 +39,7 @@ impl fmt::Display for HelloIoError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Io(error) => match untrusted_reason(error) {
-                Some(reason) => f.write_str(&reason),
+                Some((reason, _)) => f.write_str(&reason),
                 None => error.fmt(f),
             },
             Self::Closed => f.write_str("the other end closed the connection without a hello"),

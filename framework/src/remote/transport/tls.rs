@@ -187,16 +187,20 @@ fn certificates(pem: &[u8], what: &'static str) -> Result<Vec<CertificateDer<'st
     Ok(read)
 }
 
-/// Returns ring's algorithms without secp384r1, which would take three times as long.
-fn provider() -> CryptoProvider {
-    // This provider is deprecated because it has no post-quantum key exchange: traffic recorded
-    // today could be decrypted by a large quantum computer. But it is the only way to get ring's
-    // algorithms.
+/// Returns ring's algorithms, which need neither C++ nor cmake to build.
+///
+/// They have no post-quantum key exchange, so traffic that is recorded today could be decrypted by
+/// a large quantum computer. For that reason rustls warns of this function.
+pub fn crypto_provider() -> CryptoProvider {
     #[allow(deprecated)]
-    let defaults = ring::default_provider();
+    ring::default_provider()
+}
+
+/// Returns the algorithms without secp384r1, which would take three times as long.
+fn provider() -> CryptoProvider {
     CryptoProvider {
         kx_groups: vec![ring::kx_group::X25519, ring::kx_group::SECP256R1],
-        ..defaults
+        ..crypto_provider()
     }
 }
 
@@ -338,25 +342,16 @@ impl Trust {
 }
 
 /// The certificates cannot be used.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TlsError {
     /// This part is no PEM text of the right kind.
+    #[error("{0} cannot be read as PEM: {1}")]
     Pem(&'static str, String),
     /// The certificates are readable, and do not fit together or are not supported.
+    #[error("the certificates cannot be used: {0}")]
     Certificate(String),
 }
-
-impl fmt::Display for TlsError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Pem(what, error) => write!(f, "{what} cannot be read as PEM: {error}"),
-            Self::Certificate(error) => write!(f, "the certificates cannot be used: {error}"),
-        }
-    }
-}
-
-impl std::error::Error for TlsError {}
 
 /// Adds an explanation if the connection ended during the TLS handshake. That is all that this end
 /// sees of a peer without TLS, or of a peer that is stopping.
@@ -376,6 +371,21 @@ pub(super) fn explain_io(error: &io::Error) -> Option<String> {
     let error = error.get_ref()?;
     let rejected = error.downcast_ref().map(Rejected::to_string);
     rejected.or_else(|| error.downcast_ref().map(explain))
+}
+
+/// Returns whether TLS failed because one end does not know the issuer of the other's certificate.
+pub(super) fn is_unknown_issuer(error: &io::Error) -> bool {
+    use AlertDescription::{BadCertificate, DecryptError, UnknownCA};
+    use CertificateError::{BadSignature, UnknownIssuer};
+    let rejected = error.get_ref().and_then(|it| it.downcast_ref::<Rejected>());
+    let error = rejected.map_or(error, |it| &it.error);
+    matches!(
+        error.get_ref().and_then(|it| it.downcast_ref()),
+        Some(
+            rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature)
+                | rustls::Error::AlertReceived(UnknownCA | DecryptError | BadCertificate)
+        )
+    )
 }
 
 fn explain(error: &rustls::Error) -> String {

@@ -5,7 +5,6 @@
 //! only in error messages.
 
 use std::cell::Cell;
-use std::fmt;
 use std::io;
 use std::sync::Arc;
 
@@ -24,7 +23,14 @@ tokio::task_local! {
 /// Runs a handshake. Its error is a [`Rejected`] if a certificate with a name was rejected.
 pub(super) async fn with_name<T>(handshake: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     let add_name = |error: io::Error| match (explain_io(&error), NAME.with(Cell::take)) {
-        (Some(reason), Some(name)) => io::Error::new(error.kind(), Rejected { reason, name }),
+        (Some(reason), Some(name)) => io::Error::new(
+            error.kind(),
+            Rejected {
+                reason,
+                name,
+                error,
+            },
+        ),
         _ => error,
     };
     let named = async { handshake.await.map_err(add_name) };
@@ -40,19 +46,13 @@ pub(super) fn note(certificate: &CertificateDer<'_>) {
 }
 
 /// A certificate with a name was rejected.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{} (the certificate names `{}`)", .reason, .name)]
 pub(super) struct Rejected {
     reason: String,
     name: String,
+    pub(super) error: io::Error,
 }
-
-impl fmt::Display for Rejected {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} (the certificate names `{}`)", self.reason, self.name)
-    }
-}
-
-impl std::error::Error for Rejected {}
 
 /// Leaves all decisions to another verifier, and [notes](note) the certificates that it rejects.
 #[derive(Debug)]

@@ -13,32 +13,21 @@
 //!
 //! Pure: bytes in, decisions out. It proves the identity of neither end: TLS does that before.
 
-use std::fmt;
-
+use super::upgrade;
 use crate::message::fingerprint;
-use crate::message::form::Form;
 
-/// The oldest protocol version that this build speaks. In version 1 the fencing token had no
-/// singleton, and replies had no token.
+/// The oldest protocol version that this build speaks: that of the previous release.
 pub const VERSION_MIN: u16 = 2;
-/// The newest protocol version that this build speaks.
-pub const VERSION_MAX: u16 = 2;
+/// The newest protocol version that this build speaks. Each release raises both numbers, so that
+/// its nodes run only beside the previous release and the next.
+pub const VERSION_MAX: u16 = 3;
 /// The longest name of a cluster, a system or a node, in bytes.
 pub const LABEL_BYTES_MAX: usize = 255;
 
 const MAGIC: [u8; 8] = *b"QUORATE\0";
 const FIXED_BYTES: usize = 32;
-/// The offset of the feature bits.
-const FEATURES_AT: usize = 20;
-/// The feature of an end that can decode refs which carry their actor's name.
-const REF_NAMES: u8 = 1;
-/// The feature of an end that can decode series: several casts in one frame.
-const SERIES: u8 = 2;
-/// The feature of an end that sends credit for casts, and respects the credit from its peer.
-const FLOW_CONTROL: u8 = 4;
-/// The feature of an end that can decode two further forms of stream items. A *run* is several
-/// items encoded together. A *copy* has items that are sent ahead of the reader's request.
-const RUNS: u8 = 8;
+/// The offset of the byte that is 1 in a refusal with code 8, if it refuses a credential.
+const UNAUTHORIZED_AT: usize = 20;
 
 /// One end's description of itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,44 +82,12 @@ impl Hello {
         body.extend_from_slice(&self.format.to_le_bytes());
         body.extend_from_slice(&self.version_min.to_le_bytes());
         body.extend_from_slice(&self.version_max.to_le_bytes());
-        body.extend_from_slice(&[0; 4]);
+        body.extend_from_slice(&upgrade::features(code).to_le_bytes());
         body.extend_from_slice(&self.incarnation.to_le_bytes());
         for label in [&self.cluster, &self.system, &self.node] {
             push_label(&mut body, label);
         }
         body
-    }
-}
-
-/// Puts the features of this end into the body of a `Hello` or a `HelloAck` (W40, W46, W48, W60).
-pub(crate) fn with_features(mut body: Vec<u8>) -> Vec<u8> {
-    body[FEATURES_AT] |= REF_NAMES | SERIES | FLOW_CONTROL | RUNS;
-    body
-}
-
-/// The optional parts of the protocol that a peer supports.
-#[derive(Clone, Copy)]
-pub(crate) struct Features {
-    pub(crate) ref_form: Form,
-    pub(crate) reads_series: bool,
-    pub(crate) has_flow_control: bool,
-    pub(crate) reads_runs: bool,
-}
-
-impl Features {
-    /// Returns the features of the sender of this `Hello` or `HelloAck`.
-    pub(crate) fn of(body: &[u8]) -> Self {
-        let has = |feature| body.get(FEATURES_AT).is_some_and(|it| it & feature != 0);
-        Self {
-            ref_form: if has(REF_NAMES) {
-                Form::Message
-            } else {
-                Form::Address
-            },
-            reads_series: has(SERIES),
-            has_flow_control: has(FLOW_CONTROL),
-            reads_runs: has(RUNS),
-        }
     }
 }
 
@@ -142,12 +99,16 @@ fn push_label(body: &mut Vec<u8>, label: &str) {
 }
 
 /// Two nodes may not talk. No session was opened.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum HelloError {
     /// The other end's hello could not be read.
+    #[error(
+        "the other end's hello could not be read; check that the address is that of a quorate listener"
+    )]
     Malformed,
     /// No protocol version is spoken by both.
+    #[error("no common protocol version: this node speaks {}..={}, the other {}..={}. Only neighbouring releases of Quorate run side by side, so upgrade by one release at a time, or stop all nodes before you start the new release", .ours.0, .ours.1, .theirs.0, .theirs.1)]
     Version {
         /// Oldest and newest here.
         ours: (u16, u16),
@@ -155,6 +116,10 @@ pub enum HelloError {
         theirs: (u16, u16),
     },
     /// The archives of the two builds differ.
+    #[error(
+        "the archive formats differ ({ours:08x} here, {theirs:08x} there): some dependency of one build sets rkyv's \
+                 `unaligned`, `big_endian` or `pointer_width_*` feature; build both alike"
+    )]
     Format {
         /// The fingerprint here.
         ours: u32,
@@ -162,6 +127,9 @@ pub enum HelloError {
         theirs: u32,
     },
     /// The other end belongs to another cluster.
+    #[error(
+        "this node belongs to cluster `{ours}`, the other to `{theirs}`; check the address, or give both the same cluster name"
+    )]
     Cluster {
         /// The cluster here.
         ours: String,
@@ -169,69 +137,46 @@ pub enum HelloError {
         theirs: String,
     },
     /// The listener serves no system with this label.
+    #[error("the listener serves no system `{system}`; serve it there or ask for another")]
     NoSuchSystem {
         /// The label.
         system: String,
     },
     /// The other end is this node itself.
+    #[error(
+        "the other end is this node itself (`{node}`); use local refs, or give the nodes different names"
+    )]
     SameNode {
         /// Its name.
         node: String,
     },
     /// The listener has as many sessions as it allows.
+    #[error(
+        "node `{node}` has as many sessions as its listener allows; raise `sessions_max` there"
+    )]
     Full {
         /// The listener's node.
         node: String,
     },
     /// The check of one end does not allow the other to open this session.
+    #[error("{reason}")]
     Denied {
         /// The reason, as the end that denied it gives it.
         reason: String,
     },
+    /// The other end does not accept this end's credential, and no other node of its cluster would.
+    #[error("{reason}")]
+    Unauthorized {
+        /// The reason, as the end that denied it gives it.
+        reason: String,
+    },
     /// The other end refused with a code that this version does not know.
+    #[error("the other end refused with the unknown code {code}; it may run a newer version")]
     Other {
         /// The code.
         code: u32,
     },
 }
-
-impl fmt::Display for HelloError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Malformed => f.write_str(
-                "the other end's hello could not be read; check that the address is that of a quorate listener",
-            ),
-            Self::Version { ours, theirs } => write!(
-                f,
-                "no common protocol version: this node speaks {}..={}, the other {}..={}; update the older one",
-                ours.0, ours.1, theirs.0, theirs.1
-            ),
-            Self::Format { ours, theirs } => write!(
-                f,
-                "the archive formats differ ({ours:08x} here, {theirs:08x} there): some dependency of one build sets rkyv's \
-                 `unaligned`, `big_endian` or `pointer_width_*` feature; build both alike"
-            ),
-            Self::Cluster { ours, theirs } => write!(
-                f,
-                "this node belongs to cluster `{ours}`, the other to `{theirs}`; check the address, or give both the same cluster name"
-            ),
-            Self::NoSuchSystem { system } => {
-                write!(f, "the listener serves no system `{system}`; serve it there or ask for another")
-            }
-            Self::SameNode { node } => write!(
-                f,
-                "the other end is this node itself (`{node}`); use local refs, or give the nodes different names"
-            ),
-            Self::Full { node } => {
-                write!(f, "node `{node}` has as many sessions as its listener allows; raise `sessions_max` there")
-            }
-            Self::Denied { reason } => f.write_str(reason),
-            Self::Other { code } => write!(f, "the other end refused with the unknown code {code}; it may run a newer version"),
-        }
-    }
-}
-
-impl std::error::Error for HelloError {}
 
 /// Decides whether two nodes may talk. Returns the version to speak.
 ///
@@ -289,11 +234,12 @@ pub fn refusal(ours: &Hello, error: &HelloError) -> Vec<u8> {
         HelloError::NoSuchSystem { .. } => 5,
         HelloError::SameNode { .. } => 6,
         HelloError::Full { .. } => 7,
-        HelloError::Denied { .. } => 8,
+        HelloError::Denied { .. } | HelloError::Unauthorized { .. } => 8,
         HelloError::Other { code } => *code,
     };
     let mut body = ours.with_code(code);
-    if let HelloError::Denied { reason } = error {
+    if let HelloError::Denied { reason } | HelloError::Unauthorized { reason } = error {
+        body[UNAUTHORIZED_AT] = matches!(error, HelloError::Unauthorized { .. }).into();
         push_label(&mut body, reason);
     }
     body
@@ -334,6 +280,7 @@ pub fn read_refusal(ours: &Hello, body: &[u8]) -> HelloError {
         },
         6 => HelloError::SameNode { node: theirs.node },
         7 => HelloError::Full { node: theirs.node },
+        8 if body[UNAUTHORIZED_AT] == 1 => HelloError::Unauthorized { reason },
         8 => HelloError::Denied { reason },
         code => HelloError::Other { code },
     }
@@ -361,9 +308,11 @@ fn parse(body: &[u8]) -> Result<(u32, Hello, String), HelloError> {
     };
     let (cluster, system, node) = (label()?, label()?, label()?);
     let reason = label().unwrap_or_default();
+    let (version_min, version_max) =
+        upgrade::spoken_versions(u32_at(8), (u16_at(16), u16_at(18)), u32_at(20));
     let hello = Hello {
-        version_min: u16_at(16),
-        version_max: u16_at(18),
+        version_min,
+        version_max,
         format: u32_at(12),
         cluster,
         system,

@@ -107,28 +107,35 @@ impl Kind {
 
 /// An error in a stream of frames. The start of the next frame is then unknown, so the session
 /// ends.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FrameError {
     /// The bytes do not begin as a frame does: the other end does not speak this protocol.
+    #[error(
+        "the peer does not speak the quorate protocol (its frame begins with {found:02x?}); check the address and port"
+    )]
     Magic {
         /// The two bytes in place of the magic.
         found: [u8; 2],
     },
     /// The header does not match its checksum.
+    #[error("a frame's header does not match its checksum")]
     HeaderChecksum,
     /// A kind that this version does not know.
+    #[error("unknown frame kind {kind}; the peer may run a newer version")]
     UnknownKind {
         /// The kind's number.
         kind: u8,
     },
     /// Flags that this version does not know.
+    #[error("unknown frame flags {flags:#04x}; the peer may run a newer version")]
     UnknownFlags {
         /// All the frame's flags.
         flags: u8,
     },
     /// The header announces a body that is longer than its kind allows. No memory was reserved for
     /// the body.
+    #[error("a {kind:?} frame announces {length} bytes; at most {length_max} are accepted")]
     TooLong {
         /// The frame's kind.
         kind: Kind,
@@ -138,6 +145,7 @@ pub enum FrameError {
         length_max: usize,
     },
     /// The body is shorter than the fixed fields of its kind.
+    #[error("a {kind:?} frame has {length} bytes; it begins with {length_min}")]
     TooShort {
         /// The frame's kind.
         kind: Kind,
@@ -147,84 +155,28 @@ pub enum FrameError {
         length_min: usize,
     },
     /// The body does not match its checksum.
+    #[error("the body of a {kind:?} frame does not match its checksum")]
     BodyChecksum {
         /// The frame's kind.
         kind: Kind,
     },
     /// A text is not UTF-8, or ends behind the end of its frame.
+    #[error("a text in a {kind:?} frame is not valid")]
     Text {
         /// The frame's kind.
         kind: Kind,
     },
     /// A frame with a series of casts is invalid: it is marked as a call, is empty, or ends inside
     /// one of its casts.
+    #[error("a frame is not a valid series of casts")]
     Series,
     /// The stream ended inside a frame.
+    #[error("the stream ended inside a frame, after {arrived} of its bytes")]
     Truncated {
         /// Bytes of the unfinished frame that had arrived.
         arrived: usize,
     },
 }
-
-impl std::fmt::Display for FrameError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Magic { found } => write!(
-                f,
-                "the peer does not speak the quorate protocol (its frame begins with {found:02x?}); check the address and port"
-            ),
-            Self::HeaderChecksum => f.write_str("a frame's header does not match its checksum"),
-            Self::UnknownKind { kind } => {
-                write!(
-                    f,
-                    "unknown frame kind {kind}; the peer may run a newer version"
-                )
-            }
-            Self::UnknownFlags { flags } => {
-                write!(
-                    f,
-                    "unknown frame flags {flags:#04x}; the peer may run a newer version"
-                )
-            }
-            Self::TooLong {
-                kind,
-                length,
-                length_max,
-            } => {
-                write!(
-                    f,
-                    "a {kind:?} frame announces {length} bytes; at most {length_max} are accepted"
-                )
-            }
-            Self::TooShort {
-                kind,
-                length,
-                length_min,
-            } => {
-                write!(
-                    f,
-                    "a {kind:?} frame has {length} bytes; it begins with {length_min}"
-                )
-            }
-            Self::BodyChecksum { kind } => {
-                write!(
-                    f,
-                    "the body of a {kind:?} frame does not match its checksum"
-                )
-            }
-            Self::Text { kind } => write!(f, "a text in a {kind:?} frame is not valid"),
-            Self::Series => f.write_str("a frame is not a valid series of casts"),
-            Self::Truncated { arrived } => {
-                write!(
-                    f,
-                    "the stream ended inside a frame, after {arrived} of its bytes"
-                )
-            }
-        }
-    }
-}
-
-impl std::error::Error for FrameError {}
 
 /// A checked header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,6 +6,7 @@
 //! handshake            the first frames, in which two nodes introduce themselves
 //! incoming, outgoing   the receive buffer and the send buffer
 //! series               casts that share a frame
+//! upgrade              the part of the handshake that only the previous release needs
 //! ```
 
 pub mod code;
@@ -18,5 +19,6 @@ pub mod outgoing;
 mod series;
 #[cfg(test)]
 mod specification_tests;
+mod upgrade;
 
 pub(crate) use self::series::SERIES_BYTES;

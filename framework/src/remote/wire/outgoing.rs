@@ -54,7 +54,6 @@ pub struct Outgoing {
     /// added to the limit for answers, so that they do not reduce the room for answers.
     excess: usize,
     is_protected: bool,
-    writes_series: bool,
     /// The head of the last cast of the batch. The next cast with this head joins a series.
     last_cast: Option<RequestHead>,
     /// The offset of the batch's last frame, if it is a series whose header is not written yet.
@@ -72,11 +71,6 @@ impl Outgoing {
     /// Leaves out the checksums of bodies from now on, because TLS protects the bytes (rule W4).
     pub fn protect(&mut self) {
         self.is_protected = true;
-    }
-
-    /// Lets casts share a frame from now on, because the peer can decode such frames (rule W46).
-    pub(crate) fn allow_series(&mut self) {
-        self.writes_series = true;
     }
 
     /// Returns the bytes that wait or are being written.
@@ -113,7 +107,7 @@ impl Outgoing {
     ) -> Result<(), AppendError<E>> {
         if self.last_cast.as_ref() != Some(head) {
             self.request(head, encode)?;
-            self.last_cast = (self.writes_series && series::may_share(head)).then_some(*head);
+            self.last_cast = series::may_share(head).then_some(*head);
             return Ok(());
         }
         if self.waiting_bytes() >= OUTGOING_BYTES_MAX {

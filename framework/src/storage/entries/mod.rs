@@ -107,7 +107,7 @@ impl ActorEntries {
     }
 
     fn may_get_rows(&self) -> bool {
-        self.rows.as_ref().is_some_and(|it| it.is_ready())
+        self.rows.is_some()
     }
 }
 

@@ -51,7 +51,7 @@ impl Outbox {
             if unsent.is_ordered_effect() {
                 self.held.insert(unsent.to.clone(), save);
             }
-            let answer = GaveUp::answer_for(&unsent, GaveUp::CANCELLED, may_have_happened);
+            let answer = GaveUp::answer_for(&unsent, crate::upgrade::CANCELLED, may_have_happened);
             self.end(now, answer.as_ref(), unsent);
         }
         has_ended

@@ -18,9 +18,11 @@ static ARGUMENTS: Schema = Schema::Arguments(
     &[&Schema::Of("result", &[&Schema::Enum(&[]), GaveUp::SCHEMA])],
 );
 
-/// The answer of an [`Effect`](crate::durable::Effect) that has not succeeded, and is not tried again.
+/// The answer of an [`Effect`](crate::durable::Effect) that has not succeeded, and is not tried
+/// again.
 #[quorate::message]
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the effect {key:?} was given up, and {}: {reason}", if *.may_have_happened { "may have happened" } else { "has not happened" })]
 pub struct GaveUp {
     key: String,
     #[message(private)]
@@ -29,8 +31,6 @@ pub struct GaveUp {
 }
 
 impl GaveUp {
-    pub(super) const CANCELLED: &str = "its actor has cancelled it";
-
     /// Creates a `GaveUp`, for example to test the method that receives an effect's answer.
     pub fn new(key: impl Into<String>, reason: impl fmt::Display, may_have_happened: bool) -> Self {
         let mut reason = reason.to_string();
@@ -60,7 +60,7 @@ impl GaveUp {
 
     /// Returns whether the actor has [cancelled](crate::Context::cancel_effect) the effect.
     pub fn is_cancelled(&self) -> bool {
-        self.reason == Self::CANCELLED
+        self.reason == crate::upgrade::CANCELLED
     }
 
     /// Returns the arguments for the method that takes this answer.
@@ -82,17 +82,3 @@ impl GaveUp {
         Some(Self::new(key, reason, may_have_happened).into_answer())
     }
 }
-
-impl fmt::Display for GaveUp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { key, reason, .. } = self;
-        let fate = if self.may_have_happened {
-            "may have happened"
-        } else {
-            "has not happened"
-        };
-        write!(f, "the effect {key:?} was given up, and {fate}: {reason}")
-    }
-}
-
-impl std::error::Error for GaveUp {}

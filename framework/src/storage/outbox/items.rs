@@ -25,7 +25,13 @@ const BYTES_MAX: usize = 16 << 20;
 
 /// The reason why an attempt's items are not taken.
 pub(crate) const SUPERSEDED: &str = "its attempt is superseded, or its effect has ended";
-pub(crate) const TOO_MANY_ITEMS: &str = "the open effects of its actor have reported 16 MiB";
+
+/// The reason why a batch is not the next of its effect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ItemRefusal {
+    Superseded,
+    NoRoom,
+}
 
 /// One batch, as the entry of an outbox has it.
 #[derive(Clone)]
@@ -99,16 +105,16 @@ impl SavedItems {
     ///
     /// # Errors
     /// The batch does not continue the saved items, or finds no room.
-    pub(crate) fn is_next(&self, batch: &ItemBatch) -> Result<bool, &'static str> {
+    pub(crate) fn is_next(&self, batch: &ItemBatch) -> Result<bool, ItemRefusal> {
         let reporter = self.effects.get(&batch.effect.number);
         let reporter = reporter.filter(|it| it.life == batch.effect.life && !it.has_ended);
-        let saved = &reporter.ok_or(SUPERSEDED)?.batches;
+        let saved = &reporter.ok_or(ItemRefusal::Superseded)?.batches;
         match saved.get(batch.index as usize) {
             Some((_, same)) if *same == batch.items => Ok(false),
-            None if batch.index != saved.len() as u64 => Err(SUPERSEDED),
-            None if self.bytes + batch.items.bytes.len() > BYTES_MAX => Err(TOO_MANY_ITEMS),
+            None if batch.index != saved.len() as u64 => Err(ItemRefusal::Superseded),
+            None if self.bytes + batch.items.bytes.len() > BYTES_MAX => Err(ItemRefusal::NoRoom),
             None => Ok(true),
-            Some(_) => Err(SUPERSEDED),
+            Some(_) => Err(ItemRefusal::Superseded),
         }
     }
 

@@ -77,6 +77,8 @@ pub(crate) type BatchResult = (usize, Option<BatchFailure>);
 
 #[derive(Clone, Debug)]
 pub(crate) struct BatchFailure {
+    /// Whether the receiver keeps as many keys or items as it may.
+    pub(crate) lacks_room: bool,
     pub(crate) why: String,
     pub(crate) fault: BatchFault,
     /// The number of the last effect that the failed attempt included, if that is known.
@@ -101,6 +103,7 @@ impl BatchFault {
             why: why.into(),
             fault: self,
             attempted_up_to: None,
+            lacks_room: false,
         }
     }
 }

@@ -53,7 +53,7 @@ pub(crate) use self::courier::Courier;
 pub use self::courier::{CourierActivity, CourierPause};
 pub(crate) use self::first_attempts::FirstAttempts;
 pub use self::gave_up::GaveUp;
-pub(crate) use self::items::{ItemBatch, SUPERSEDED, TOO_MANY_ITEMS};
+pub(crate) use self::items::{ItemBatch, ItemRefusal, SUPERSEDED};
 pub(crate) use self::lane::{BatchFailure, BatchFault, BatchResult, SendBatch};
 pub(crate) use self::receivers::{
     CourierPauses, DurableReceiver, EffectJob, EffectOutcome, Receivers,

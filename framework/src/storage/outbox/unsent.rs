@@ -144,11 +144,6 @@ impl UnsentMessage {
         Some(&*self.effect.as_ref()?.then).filter(|it| !it.is_empty())
     }
 
-    /// Returns whether this is a message with a return address (D11).
-    pub(crate) fn is_call(&self) -> bool {
-        self.effect.is_none() && self.message.callback().is_some()
-    }
-
     pub(crate) fn reports_items(&self) -> bool {
         self.effect.is_some() && self.message.callback().is_some()
     }

@@ -12,7 +12,6 @@
 //! the message unchanged.
 
 use std::borrow::Cow;
-use std::fmt::Write as _;
 
 use super::SavedMessage;
 use super::encoding::{PackedInput, put_bytes};
@@ -80,11 +79,8 @@ impl SavedMessage {
         let Some(attachment) = &self.attachment else {
             return Cow::Borrowed(&self.method);
         };
-        let mut text = format!("{}{SEPARATOR}", self.method);
-        for byte in attachment.encode() {
-            let _ = write!(text, "{byte:02x}");
-        }
-        Cow::Owned(text)
+        let digits = hex::encode(attachment.encode());
+        Cow::Owned(format!("{}{SEPARATOR}{digits}", self.method))
     }
 
     pub(crate) fn size(&self) -> usize {
@@ -137,11 +133,7 @@ impl MessageAttachment {
     }
 
     fn decode(digits: &str) -> Option<Self> {
-        let byte = |at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok();
-        let bytes: Vec<_> = (0..digits.len())
-            .step_by(2)
-            .map(byte)
-            .collect::<Option<_>>()?;
+        let bytes = hex::decode(digits).ok()?;
         let mut input = PackedInput(&bytes);
         let mut attachment = Self {
             value: unless_empty(take_value(&mut input)?),

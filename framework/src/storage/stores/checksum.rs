@@ -8,7 +8,7 @@
 //! to one marker lets it pass for an unchecked file. An earlier release mistakes `start` for a
 //! packed state of a later version, so it neither starts the actor nor deletes any of its rows.
 
-use crate::storage::StoredState;
+use crate::storage::{StoredState, upgrade};
 
 /// The shape of a packed state, and a byte with which no packed state begins.
 const START: [u8; 9] = {
@@ -18,9 +18,6 @@ const START: [u8; 9] = {
     mark
 };
 const END: &[u8] = b"\xffQsum\x9c\xe1\x01";
-/// The smallest unit of data that a disk loses.
-const SECTOR_BYTES: usize = 512;
-
 /// Returns a state in the checked form.
 pub(super) fn encode(state: &StoredState) -> Vec<u8> {
     let shape = state.shape.to_le_bytes();
@@ -38,12 +35,7 @@ pub(super) fn decode(file: &[u8]) -> Option<StoredState> {
         let (content, checksum) = inner.split_last_chunk()?;
         (crc32fast::hash(content) == u32::from_le_bytes(*checksum)).then_some(content)?
     } else {
-        // A checked file loses both markers if it is truncated or zeroed from somewhere within
-        // `START`. So a file counts as damaged if its first sector has only a prefix of `START`,
-        // followed by zeros or by nothing.
-        let left = file.iter().zip(START).take_while(|(a, b)| *a == b).count();
-        let mut rest = file.iter().take(SECTOR_BYTES).skip(left);
-        rest.any(|it| *it != 0).then_some(file)?
+        upgrade::unchecked_content(file, &START)?
     };
     let (shape, bytes) = content.split_first_chunk()?;
     Some(StoredState {

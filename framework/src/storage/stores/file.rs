@@ -24,11 +24,11 @@ use crate::storage::{SaveError, StoredState};
 /// Keeps a state in a file, for an actor that always runs on this machine. One actor at a time may
 /// use the file.
 ///
-/// Once the actor's [tables](crate::durable::Table) or [idempotency keys](crate::Request::once) exceed 4
-/// KiB, they are stored in a folder beside the file, with `.rows` at the end of its name. Copy,
-/// move and restore the file and the folder only together, and while the actor does not run. If the
-/// file is missing beside the folder, or is older than the folder, the start fails and changes
-/// nothing. A store reads each file of the folder once, at its first use, to check it.
+/// Once the actor's [tables](crate::durable::Table) or [idempotency keys](crate::Request::once)
+/// exceed 4 KiB, they are stored in a folder beside the file, with `.rows` at the end of its name.
+/// Copy, move and restore the file and the folder only together, and while the actor does not run.
+/// If the file is missing beside the folder, or is older than the folder, the start fails and
+/// changes nothing. A store reads each file of the folder once, at its first use, to check it.
 ///
 /// All files have checksums. An actor whose state file is damaged does not start, and a read of
 /// damaged entries fails.

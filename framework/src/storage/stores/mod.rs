@@ -111,6 +111,10 @@ pub trait StateStore: Send + Sync + 'static {
         false
     }
 
+    /// Notes that the actor was to stop as expected, but fails because its last write has failed.
+    #[doc(hidden)]
+    fn note_unsaved_end(&self) {}
+
     /// Reports all work that waits in the outbox. The report is valid until the next report, or
     /// until a record without an outbox is saved.
     #[doc(hidden)]

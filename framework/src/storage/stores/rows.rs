@@ -11,22 +11,10 @@ use super::Storing;
 pub const ROW_KEY_BYTES_MAX: usize = 600;
 
 /// Keeps the rows of one actor, grouped into *spaces*. The store must also delete a space as soon
-/// as the actor's confirmed record no longer [names](crate::durable::StoredState::may_name) it (T8). That
-/// deletion must come after all calls of `create` and `write` that preceded the save of that
-/// record.
+/// as the actor's confirmed record no longer [names](crate::durable::StoredState::may_name) it
+/// (T8). That deletion must come after all calls of `create` and `write` that preceded the save of
+/// that record.
 pub trait RowStore: Send + Sync + 'static {
-    /// Returns whether a record may get its first rows. That is safe only if every program that may
-    /// later read the record understands rows.
-    fn is_ready(&self) -> bool {
-        true
-    }
-
-    /// Succeeds once the actor may save and handle durable calls, which requires that every node
-    /// that may later run the actor understands them (D12). This may wait for a moment.
-    fn allow_calls(&self) -> Storing<()> {
-        Box::pin(std::future::ready(Ok(())))
-    }
-
     /// Prepares a space before its first read or write (T7). This may be repeated.
     fn create(&self, space: RowSpace) -> Storing<()>;
 

@@ -109,29 +109,22 @@ impl<A: Actor> Pool<A> {
 }
 
 /// An error of [`PoolHandle::checkout`]. No worker was lent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum PoolError {
     /// All workers are lent, and the queue for them is full. Try again later, or make the pool
     /// larger.
+    #[error(
+        "all workers of the pool are lent and its queue is full: try again later, or make the pool larger"
+    )]
     Busy,
     /// No worker was given back within the timeout.
+    #[error("no worker of the pool was given back within the timeout")]
     Timeout,
     /// The pool is stopping or has ended. Its supervisor may restart it.
+    #[error("the pool is stopping or has ended")]
     Gone,
 }
-
-impl fmt::Display for PoolError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Busy => "all workers of the pool are lent and its queue is full: try again later, or make the pool larger",
-            Self::Timeout => "no worker of the pool was given back within the timeout",
-            Self::Gone => "the pool is stopping or has ended",
-        })
-    }
-}
-
-impl std::error::Error for PoolError {}
 
 /// The load of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

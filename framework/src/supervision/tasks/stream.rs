@@ -11,25 +11,16 @@ use crate::actor::start::start_error::StartError;
 use crate::header::exit::ExitReason;
 
 /// An error that a [`TaskStream`] returns instead of the result of one item.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TaskError {
     /// The item's task was not started.
+    #[error("{0}")]
     NotStarted(StartError),
     /// The item's task ended without a result.
+    #[error("the task {0}")]
     Exited(ExitReason),
 }
-
-impl fmt::Display for TaskError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotStarted(error) => error.fmt(f),
-            Self::Exited(reason) => write!(f, "the task {reason}"),
-        }
-    }
-}
-
-impl std::error::Error for TaskError {}
 
 /// The results of a function that runs in one task for each item, from
 /// [`TaskSupervisorHandle::stream`](super::TaskSupervisorHandle::stream).

@@ -5,6 +5,7 @@
 //! program, and `keys` compares the key types of tables.
 
 mod keys;
+mod upgrade;
 mod verdict;
 
 use std::fmt;
@@ -183,11 +184,7 @@ impl SchemaCheck {
     /// `#[ignorable]` marks copied to earlier versions. Comments and line endings are preserved.
     fn update(&self, text: &str, mut lines: Vec<SchemaLine>, report: &mut SchemaReport) -> String {
         let missing = &mut report.missing;
-        // Quorate 0.1.2 wrote no lines of the kinds `keys`, `name` and `instance`. Its files must
-        // still pass the check. So if a file has no such line at all, a missing one is only a note.
-        let is_later =
-            |it: &SchemaLine| matches!(it.subject.words().0, "keys" | "name" | "instance");
-        let is_old = !lines.is_empty() && !lines.iter().any(is_later);
+        let is_old = upgrade::is_of_an_old_file(&lines);
         let text = if text.trim().is_empty() { HEADER } else { text };
         let mut texts: Vec<_> = text.lines().map(|it| vec![it.to_owned()]).collect();
         for line in &mut lines {
@@ -210,7 +207,7 @@ impl SchemaCheck {
                 new.number = earlier.next_back().map_or(texts.len() + 1, |it| it.number);
                 texts.resize(texts.len().max(new.number), Vec::new());
                 texts[new.number - 1].push(new.to_string());
-                if is_old && is_later(&new) {
+                if is_old && upgrade::is_new_kind(&new) {
                     let note = "is not checked until `QUORATE_SCHEMA=update cargo test` adds it";
                     report.notes.push(format!("{}: {note}", new.subject));
                 } else {

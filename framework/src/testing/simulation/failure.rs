@@ -8,7 +8,7 @@ const SHOWN_LINES_MAX: usize = 60;
 
 /// A seed of a [`Simulation`](super::Simulation) that has failed. Its text has the seed, the reason
 /// and the end of the time line.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub struct SimulationFailure {
     pub(super) seed: u64,
     pub(super) reason: String,
@@ -55,5 +55,3 @@ impl fmt::Display for SimulationFailure {
         )
     }
 }
-
-impl std::error::Error for SimulationFailure {}

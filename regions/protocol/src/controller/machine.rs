@@ -158,8 +158,7 @@ impl RegionController {
                 self.recovery.handle_answer(region, answer);
             }
             ControllerEvent::Imported(ImportPurpose::Recovery, tag, answer) => {
-                let note = self.recovery.handle_imported(now, tag, answer);
-                return note.map(ControllerCommand::Log);
+                self.recovery.handle_imported(now, tag, answer);
             }
             ControllerEvent::Imported(ImportPurpose::Settling, tag, answer) => {
                 self.settling.handle_imported(now, tag, answer);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::format::FormatVersion;
 use crate::formation::{
     ClusterProblem, Command, FormationRequest, FormationSeq, FormedGroup, NoAnswer, NodeStatus,
     RegionView, ReplyTo,
@@ -25,8 +24,6 @@ pub struct ReplicaView {
     pub role: Role,
     /// Whether the replica is the leader, or has recently heard from a leader.
     pub is_led: bool,
-    /// The format that the replica writes.
-    pub format: FormatVersion,
     /// Whether the Raft group has lost entries that the replica has applied.
     pub is_contradicted: bool,
     /// An id for each time that a replica has started from a disk that may have been rolled back.
@@ -35,15 +32,13 @@ pub struct ReplicaView {
 }
 
 impl ReplicaView {
-    /// Returns the status of a leader that knows of no doubted disk, and whose format version
-    /// allows all changes of the set of regions.
+    /// Returns the status of a leader that knows of no doubted disk.
     #[cfg(feature = "mutations")]
     pub fn of_leader(raft_group: RaftGroupId) -> Self {
         Self {
             raft_group,
             role: Role::Leader,
             is_led: true,
-            format: FormatVersion::CHANGES,
             is_contradicted: false,
             doubted: BTreeSet::new(),
         }
@@ -178,8 +173,6 @@ pub enum ControllerNote {
     RepairBegins,
     /// The leader proposes to begin a recovery.
     RecoveryBegins,
-    /// The recovery cannot import records while the region writes format 1.
-    RecoveryNeedsFormat,
     /// The leader proposes to end the recovery.
     RecoveryEnds,
     /// The region has settled.

@@ -15,11 +15,10 @@
 
 use std::time::Duration;
 
-use crate::format::FormatVersion;
 use crate::id::{Ballot, ConfigVersion, ProcessId, RegionName, ResourceId};
 use crate::lease::{
-    Acceptor, Binding, ConfigVote, OpKind, Outcome, Recovery, RecoveryCommand, RegionSet, Reply,
-    Request, RequestKind, SavedState, SettleProgress, Time, VoteProposal, VoteRecovery,
+    Acceptor, Binding, ConfigVote, OpKind, Outcome, Recovery, RecoveryCommand, Reply, Request,
+    RequestKind, SavedState, SettleProgress, Time, VoteProposal, VoteRecovery,
 };
 use crate::mutations::Mutation;
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
@@ -34,8 +33,6 @@ pub struct RegionRecovery {
     leases: Recovery,
     vote: VoteRecovery,
     import: RecordImport,
-    /// Whether operators have already been told that the import waits for format 2.
-    has_logged_format: bool,
 }
 
 /// An answer of another region that a recovery needs.
@@ -59,7 +56,6 @@ impl RegionRecovery {
             leases: Recovery::default(),
             vote: VoteRecovery::new(process),
             import: RecordImport::default(),
-            has_logged_format: false,
         }
     }
 
@@ -96,10 +92,10 @@ impl RegionRecovery {
             config,
         } in proposals
         {
-            if region != self.region {
-                commands.extend(ask(region, RequestKind::ProposeConfig { ballot, config }));
-            } else if !is_barred(replica.format, current, config.as_ref()) {
+            if region == self.region {
                 commands.push(propose(OpKind::ProposeConfig { ballot, config }));
+            } else {
+                commands.extend(ask(region, RequestKind::ProposeConfig { ballot, config }));
             }
         }
         for step in steps {
@@ -137,19 +133,9 @@ impl RegionRecovery {
         }
     }
 
-    /// Handles the result of a request that imports records. Returns a note for the log the first
-    /// time that this region's old format blocks the import.
-    pub fn handle_imported(
-        &mut self,
-        now: Time,
-        tag: ImportTag,
-        answer: ImportAnswer,
-    ) -> Option<ControllerNote> {
-        let must_log = tag.is_own()
-            && matches!(answer, ImportAnswer::OldFormat)
-            && !std::mem::replace(&mut self.has_logged_format, true);
+    /// Handles the result of a request that imports records.
+    pub fn handle_imported(&mut self, now: Time, tag: ImportTag, answer: ImportAnswer) {
         self.import.handle_answer(now, tag, answer);
-        must_log.then_some(ControllerNote::RecoveryNeedsFormat)
     }
 
     /// Returns whether the region has all records.
@@ -207,13 +193,4 @@ impl RecoveryAnswer {
             _ => None,
         }
     }
-}
-
-/// Returns whether the region must not vote for the set `next`. A set that adds or removes a region
-/// needs the format `CHANGES`. While the region writes an older format, some of its replicas may
-/// run an earlier release. They would refuse the vote that this replica counts, so the replicas
-/// would disagree.
-fn is_barred(format: FormatVersion, current: Option<&RegionSet>, next: Option<&RegionSet>) -> bool {
-    let sets = next.zip(current);
-    format < FormatVersion::CHANGES && sets.is_some_and(|(next, current)| next.resizes(current))
 }

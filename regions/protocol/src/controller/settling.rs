@@ -12,7 +12,6 @@
 
 use std::time::Duration;
 
-use crate::format::FormatVersion;
 use crate::lease::{Acceptor, CopyCursor, SettleCommand, SettleProgress, Settling, Time};
 use crate::mutations::Mutation;
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
@@ -39,7 +38,7 @@ impl RegionSettling {
     ) -> Vec<ControllerCommand> {
         self.leases.observe(now, acceptor);
         let is_settling = acceptor.settling().is_some();
-        if is_settling && replica.format >= FormatVersion::CHANGES && replica.is_leader() {
+        if is_settling && replica.is_leader() {
             return self.lead(now, acceptor);
         }
         let mut commands = Vec::new();

@@ -121,7 +121,7 @@ pub enum ClusterCommand {
 }
 
 /// Problem that keeps the regions from forming a cluster.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum ClusterProblem {
     /// A region has two groups.
     TwoGroups {
@@ -231,8 +231,6 @@ impl fmt::Display for ClusterProblem {
         }
     }
 }
-
-impl std::error::Error for ClusterProblem {}
 
 /// The state machine that leads one region to the first common configuration.
 ///

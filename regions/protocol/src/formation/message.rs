@@ -2,7 +2,6 @@
 //! [`Formation`](super::Formation).
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -139,9 +138,13 @@ pub enum Command {
 }
 
 /// Problem that prevents the region from forming, or that an operator must solve.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum FormationProblem {
     /// The region has two groups.
+    #[error(
+        "the region has two Raft groups, {one} and {other} (known at {contact}); stop the nodes of the wrong one, empty their data \
+                 directories and start them again: they join the other"
+    )]
     TwoGroups {
         /// This node's group, or the one with the lower id.
         one: RaftGroupId,
@@ -151,6 +154,9 @@ pub enum FormationProblem {
         contact: String,
     },
     /// Two nodes have the same name.
+    #[error(
+        "the nodes at {one} and {other} are both called {name}; give each node its own node.name"
+    )]
     DuplicateName {
         /// The name.
         name: NodeName,
@@ -161,6 +167,10 @@ pub enum FormationProblem {
     },
     /// Discovery shows more contacts than the region has voters, so the choice of voters is
     /// ambiguous.
+    #[error(
+        "discovery shows {found} contacts and the region has {voters} voters; name them in initial_voters, or start exactly \
+                 {voters} nodes first"
+    )]
     TooManyContacts {
         /// Number of contacts.
         found: usize,
@@ -168,6 +178,10 @@ pub enum FormationProblem {
         voters: usize,
     },
     /// Discovery shows a program that is no node of this region.
+    #[error(
+        "discovery shows {contact} as a node of this region, and that is wrong: {reason}; it is not counted; correct the \
+                 region's discovery, or the settings of that node"
+    )]
     Stranger {
         /// The contact.
         contact: String,
@@ -175,57 +189,21 @@ pub enum FormationProblem {
         reason: String,
     },
     /// A candidate is configured with different voters than this node is.
+    #[error(
+        "the node {candidate} wants to form the region with other voters than this node is configured for; give both the \
+                 same voters and initial_voters"
+    )]
     VotersDiffer {
         /// The candidate.
         candidate: NodeName,
     },
     /// This node has made a promise to a candidate that does not answer.
+    #[error(
+        "this node has promised to form the region with the node {candidate}, which does not answer; start it, with its data directory or with an empty \
+                 one"
+    )]
     CandidateSilent {
         /// The candidate.
         candidate: NodeName,
     },
 }
-
-impl fmt::Display for FormationProblem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TwoGroups {
-                one,
-                other,
-                contact,
-            } => write!(
-                f,
-                "the region has two Raft groups, {one} and {other} (known at {contact}); stop the nodes of the wrong one, empty their data \
-                 directories and start them again: they join the other"
-            ),
-            Self::DuplicateName { name, one, other } => {
-                write!(
-                    f,
-                    "the nodes at {one} and {other} are both called {name}; give each node its own node.name"
-                )
-            }
-            Self::TooManyContacts { found, voters } => write!(
-                f,
-                "discovery shows {found} contacts and the region has {voters} voters; name them in initial_voters, or start exactly \
-                 {voters} nodes first"
-            ),
-            Self::Stranger { contact, reason } => write!(
-                f,
-                "discovery shows {contact} as a node of this region, and that is wrong: {reason}; it is not counted; correct the \
-                 region's discovery, or the settings of that node"
-            ),
-            Self::VotersDiffer { candidate } => write!(
-                f,
-                "the node {candidate} wants to form the region with other voters than this node is configured for; give both the \
-                 same voters and initial_voters"
-            ),
-            Self::CandidateSilent { candidate } => write!(
-                f,
-                "this node has promised to form the region with the node {candidate}, which does not answer; start it, with its data directory or with an empty \
-                 one"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for FormationProblem {}

@@ -43,7 +43,7 @@ impl Formation {
     pub(crate) fn missing_without_records(&self, now: Time) -> String {
         let what = match self.contacts.groups(self.oldest(now)).next() {
             Some(_) => {
-                "its leader has not admitted this node yet; with `records = false`, all other nodes of the region need Quorate 0.1.3, and its voters must answer"
+                "its leader has not admitted this node yet; check that the voters of the region run"
             }
             None => {
                 "no node that belongs to it answers, and this node cannot form it, because it has `records = false`; start the voters"

@@ -349,6 +349,7 @@ impl RaftId {
     }
 
     /// Returns this id for a *thin* replica, which gets no records and never votes (K19).
+    #[must_use]
     pub const fn thin(self) -> Self {
         Self(self.0 | THIN)
     }

@@ -15,19 +15,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 pub const NAME_BYTES_MAX: usize = 63;
 
 /// Error: the text is not a valid name.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not a name; a name is {}", .rule)]
 pub struct NameError {
     /// Rule for names of this kind.
     pub rule: &'static str,
 }
-
-impl fmt::Display for NameError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "not a name; a name is {}", self.rule)
-    }
-}
-
-impl std::error::Error for NameError {}
 
 const LABEL_RULE: &str = "1 to 63 of a-z, 0-9 and '-', with a letter or digit first and last";
 const RESOURCE_RULE: &str =

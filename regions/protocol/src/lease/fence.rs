@@ -1,7 +1,5 @@
 //! A fence for a store outside the cluster: it refuses writes of a replaced holder (L17).
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use crate::id::Epoch;
@@ -30,7 +28,8 @@ pub struct Fence {
 }
 
 /// Error: the epoch is below the highest one that the fence has seen. The fence is unchanged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("epoch {} is outdated, because epoch {} was already seen: its holder was replaced", .offered, .highest)]
 pub struct Fenced {
     /// The refused epoch.
     pub offered: Epoch,
@@ -59,15 +58,3 @@ impl Fence {
         self.highest
     }
 }
-
-impl fmt::Display for Fenced {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "epoch {} is outdated, because epoch {} was already seen: its holder was replaced",
-            self.offered, self.highest
-        )
-    }
-}
-
-impl std::error::Error for Fenced {}

@@ -188,11 +188,8 @@ impl Recovery {
         &mut self,
         region: &RegionName,
         after: Option<&ResourceId>,
-        mut states: Vec<(ResourceId, SavedState)>,
+        states: Vec<(ResourceId, SavedState)>,
     ) {
-        // A region that runs an earlier release also lists its regional states, after all global
-        // ones. Those states must not be copied.
-        states.retain(|(resource, _)| resource.scope.region().is_none());
         let copied = self.copied.get_mut(region);
         if let Some(copied) = copied.filter(|it| it.upto.as_ref() == after && it.states.is_empty())
         {

@@ -115,21 +115,9 @@ impl fmt::Display for Drift {
 }
 
 /// Error: the drift is above [`Drift::PPM_MAX`] parts per million.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a drift of {} ppm is above the limit of {} ppm", .0, Drift::PPM_MAX)]
 pub struct DriftTooLarge(pub u32);
-
-impl fmt::Display for DriftTooLarge {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "a drift of {} ppm is above the limit of {} ppm",
-            self.0,
-            Drift::PPM_MAX
-        )
-    }
-}
-
-impl std::error::Error for DriftTooLarge {}
 
 fn nanos(span: Duration) -> u64 {
     u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)

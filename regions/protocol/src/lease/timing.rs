@@ -1,7 +1,6 @@
 //! Durations of the protocol. All of them are derived from the lease term, except the *stop
 //! budget*, which is the time allowed for aborting an actor.
 
-use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -19,10 +18,11 @@ pub struct Timing {
 }
 
 /// Reason why a timing cannot work.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TimingError {
     /// The term is above the configuration's `D_max`.
+    #[error("a lease term of {term:?} is above the {term_max:?} that the regions agreed on")]
     TermAboveMax {
         /// The term.
         term: Duration,
@@ -30,6 +30,9 @@ pub enum TimingError {
         term_max: Duration,
     },
     /// The stop budget is above a quarter of the term. Then one lost renewal could end the lease.
+    #[error(
+        "a stop budget of {stop_budget:?} is above a quarter of the lease term, {stop_budget_max:?}"
+    )]
     StopBudgetTooLong {
         /// The stop budget.
         stop_budget: Duration,
@@ -92,30 +95,6 @@ impl Default for Timing {
         Self::DEFAULT
     }
 }
-
-impl fmt::Display for TimingError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TermAboveMax { term, term_max } => {
-                write!(
-                    f,
-                    "a lease term of {term:?} is above the {term_max:?} that the regions agreed on"
-                )
-            }
-            Self::StopBudgetTooLong {
-                stop_budget,
-                stop_budget_max,
-            } => {
-                write!(
-                    f,
-                    "a stop budget of {stop_budget:?} is above a quarter of the lease term, {stop_budget_max:?}"
-                )
-            }
-        }
-    }
-}
-
-impl std::error::Error for TimingError {}
 
 #[cfg(test)]
 mod tests {

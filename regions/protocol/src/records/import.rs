@@ -130,8 +130,6 @@ impl ImportTag {
 pub enum ImportAnswer {
     /// The region's answer.
     Answered(RecordAnswer),
-    /// The region writes format 1, so it has no records.
-    OldFormat,
     /// There was no answer in time.
     Silent,
 }
@@ -226,7 +224,6 @@ impl RecordImport {
             return;
         };
         request.replies = match (answer, &step.work) {
-            (ImportAnswer::OldFormat, Work::Barrier) => return self.leave_out(now, tag.region),
             // A recovering region may lack records that the settling needs, so ask it again later.
             (ImportAnswer::Answered(answer), _)
                 if self.is_for_settling && answer.is_recovering && tag.region != OWN =>

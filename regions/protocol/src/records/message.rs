@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::format::FormatVersion;
 use crate::id::{Ballot, Epoch, ResourceId};
 use crate::lease::{Binding, Refusal, SaveLabel};
 
@@ -44,12 +43,6 @@ impl RecordRequest {
     pub fn is_write(&self) -> bool {
         self.ops.iter().any(RecordOp::is_write)
     }
-
-    /// Returns the first format that has all operations of the request.
-    pub fn format(&self) -> FormatVersion {
-        let formats = self.ops.iter().map(RecordOp::format);
-        formats.fold(FormatVersion::RECORDS, Ord::max)
-    }
 }
 
 /// One operation of a request.
@@ -70,17 +63,6 @@ impl RecordOp {
     /// Returns whether the operation needs a log entry.
     pub fn is_write(&self) -> bool {
         matches!(self, Self::Write(..) | Self::Barrier)
-    }
-
-    /// Returns the first format that has the operation.
-    pub fn format(&self) -> FormatVersion {
-        match self {
-            Self::Write(_, _, ShardOp::SaveMany(_))
-            | Self::Read(_, _, ShardRead::LoadMany(_) | ShardRead::Range(_) | ShardRead::IsNew) => {
-                FormatVersion::PAGES
-            }
-            _ => FormatVersion::RECORDS,
-        }
     }
 
     /// Returns the number of operations that this one counts for in a log entry. This bounds the

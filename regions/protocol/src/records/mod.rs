@@ -4,14 +4,13 @@
 //! - `record`, `message`: the stored values, and the requests to a region; `merge` joins answers.
 //! - `table`, `rows`: the ordered table in which a replica keeps them, and its layout.
 //! - `region`: the answers of one region; `reads` has those that change nothing.
-//! - `range`: pages of keys; `fallback` splits their operations for a region with an older format.
+//! - `range`: pages of keys.
 //! - `clustered`: keys that share a bucket, so that a range of them is cheap.
 //! - `holder`: loads, saves, lists and repairs, for the node that has the lease of a shard.
 //! - `import`, `shard_import`: copies all records into a region that recovers from a loss of data,
 //!   or that settles after the set of regions has changed.
 
 mod clustered;
-mod fallback;
 mod holder;
 mod import;
 mod merge;
@@ -25,7 +24,6 @@ mod shard_import;
 mod table;
 
 pub use clustered::{CLUSTERED_END_BYTES, clustered};
-pub use fallback::format_proof;
 pub use holder::{
     ListedKey, OpTag, RecordFailure, RecordOutcome, RecordTicket, RepairBudget, ShardCommand,
     ShardHolder,

@@ -30,6 +30,7 @@ pub struct WallTime(pub u64);
 
 impl WallTime {
     /// Adds a duration, saturating at the latest time.
+    #[must_use]
     pub fn after(self, time: Duration) -> Self {
         Self(
             self.0
@@ -38,6 +39,7 @@ impl WallTime {
     }
 
     /// Subtracts a duration, saturating at 0.
+    #[must_use]
     pub fn before(self, time: Duration) -> Self {
         Self(self.0.saturating_sub(Self(0).after(time).0))
     }

@@ -6,9 +6,9 @@
 //! the object's name. The position of a part is its nonce. So no part can be changed, moved within
 //! its object, or passed off under another name.
 
-use std::fmt::Write as _;
 use std::path::Path;
 
+use quorate::host::without_bom;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce};
 use ring::{hkdf, hmac};
 
@@ -42,7 +42,7 @@ impl ArchiveKeyRing {
         };
         let text = std::fs::read_to_string(path);
         let text = text.map_err(|error| unfit(&format_args!("cannot be read: {error}")))?;
-        let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+        let lines = without_bom(&text).lines().map(str::trim);
         let lines: Vec<_> = lines
             .filter(|it| !it.is_empty() && !it.starts_with('#'))
             .collect();
@@ -133,13 +133,6 @@ impl ObjectSeal {
             .open_in_place(nonce(position), Aad::empty(), &mut part);
         lz4_flex::block::decompress_size_prepended(packed.ok()?).ok()
     }
-}
-
-pub(in crate::archive) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
 }
 
 fn nonce(position: u64) -> Nonce {

@@ -20,7 +20,6 @@ mod reader;
 mod store;
 mod writer;
 
-pub(super) use self::keys::hex;
 pub(super) use self::merged::MergedItems;
 pub(super) use self::reader::{ItemRange, StoredObject};
 pub(crate) use self::store::ArchiveStore;

@@ -9,14 +9,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::buffered::BufWriter;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
 use object_store::{
-    ClientConfigKey, GetOptions, GetRange, MultipartUpload, ObjectStore, ObjectStoreExt as _,
-    RetryConfig,
+    ClientConfigKey, GetOptions, GetRange, ObjectStore, ObjectStoreExt as _, RetryConfig,
 };
 use quorate::host::erased;
+use tokio::io::AsyncWriteExt as _;
 
 use super::keys::ArchiveKeyRing;
 use crate::archive::ArchiveError;
@@ -54,9 +55,8 @@ pub(crate) struct ArchiveStore {
 /// An object while it is written. Readers see it only when it is finished.
 pub(super) struct ObjectUpload {
     store: Arc<ArchiveStore>,
-    name: String,
-    buffer: Vec<u8>,
-    parts: Option<Box<dyn MultipartUpload>>,
+    /// `None` once the upload is being finished.
+    writer: Option<BufWriter>,
 }
 
 impl ArchiveStore {
@@ -170,17 +170,16 @@ impl ArchiveStore {
     }
 
     pub(super) fn upload(self: &Arc<Self>, name: String) -> ObjectUpload {
+        let writer = BufWriter::with_capacity(Arc::clone(&self.objects), name.into(), PART_BYTES);
         ObjectUpload {
             store: Arc::clone(self),
-            name,
-            buffer: Vec::new(),
-            parts: None,
+            writer: Some(writer.with_max_concurrency(1)),
         }
     }
 
-    fn failure(&self, action: &str, error: &object_store::Error) -> ArchiveError {
+    fn failure(&self, action: &str, error: &dyn std::error::Error) -> ArchiveError {
         let mut why = error.to_string();
-        let mut cause = std::error::Error::source(error);
+        let mut cause = error.source();
         while let Some(inner) = cause {
             why = Some(inner.to_string())
                 .filter(|it| !why.contains(it))
@@ -196,55 +195,24 @@ impl ArchiveStore {
 
 impl ObjectUpload {
     pub(super) async fn write(&mut self, bytes: &[u8]) -> Result<(), ArchiveError> {
-        self.buffer.extend(bytes);
-        // Some servers demand parts of equal size.
-        while self.buffer.len() > PART_BYTES {
-            let rest = self.buffer.split_off(PART_BYTES);
-            let part = std::mem::replace(&mut self.buffer, rest);
-            let written = self.put_part(part).await;
-            written.map_err(|it| self.store.failure("written", &it))?;
-        }
-        Ok(())
+        let writer = self.writer.as_mut().expect("only `finish` takes it");
+        let written = writer.put(Bytes::copy_from_slice(bytes)).await;
+        written.map_err(|it| self.store.failure("written", &it))
     }
 
     pub(super) async fn finish(mut self) -> Result<(), ArchiveError> {
-        let rest = std::mem::take(&mut self.buffer);
-        let Some(parts) = &mut self.parts else {
-            return self.store.put(&self.name, rest).await.map(drop);
-        };
-        let finished = async {
-            parts.put_part(rest.into()).await?;
-            parts.complete().await
-        };
-        finished
-            .await
-            .map_err(|it| self.store.failure("written", &it))?;
-        self.parts = None;
-        Ok(())
-    }
-
-    async fn put_part(&mut self, part: Vec<u8>) -> object_store::Result<()> {
-        let parts = match self.parts.take() {
-            Some(parts) => parts,
-            None => {
-                self.store
-                    .objects
-                    .put_multipart(&Path::from(&*self.name))
-                    .await?
-            }
-        };
-        self.parts.insert(parts).put_part(part.into()).await
+        let mut writer = self.writer.take().expect("only `finish` takes it");
+        let finished = writer.shutdown().await;
+        finished.map_err(|it| self.store.failure("written", &it))
     }
 }
 
 impl Drop for ObjectUpload {
+    /// Aborts the upload, because S3 keeps and bills its parts otherwise.
     fn drop(&mut self) {
-        if let Some((mut parts, runtime)) = self
-            .parts
-            .take()
-            .zip(tokio::runtime::Handle::try_current().ok())
-        {
-            runtime.spawn(erased(async move { drop(parts.abort().await) }));
+        let runtime = tokio::runtime::Handle::try_current().ok();
+        if let Some((mut writer, runtime)) = self.writer.take().zip(runtime) {
+            runtime.spawn(erased(async move { drop(writer.abort().await) }));
         }
     }
 }
@@ -272,8 +240,7 @@ fn bucket(place: &str, config: &ArchiveConfig) -> Result<Arc<dyn ObjectStore>, S
         }
     }
     // This fails, harmlessly, if the program has already installed another crypto provider.
-    #[allow(deprecated, reason = "the other provider needs C++ and cmake")]
-    let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
+    let _ = quorate::host::crypto_provider().install_default();
     let bucket = client.build().map_err(|it| it.to_string())?;
     Ok(Arc::new(PrefixStore::new(bucket, prefix)))
 }

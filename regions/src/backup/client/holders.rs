@@ -350,7 +350,7 @@ impl AskedNode {
                 .map_err(|it| BackupError::Refused(it.to_string()))
         };
         let mut encoded = encode(request)?;
-        // Nodes of earlier releases know no origin, and have no confined names.
+        // A node needs the origin only for a confined name.
         let is_used =
             |name| request.reads(name) || request.written_part().is_some_and(|it| it.name == *name);
         if self.run.origin.confined.iter().any(is_used) {
@@ -362,9 +362,6 @@ impl AskedNode {
             .timeout(REQUEST_TIMEOUT)
             .await;
         let answer = answer.map_err(|error| match error {
-            CallError::UnknownMessage { .. } => {
-                BackupError::Refused("its release has no backups; upgrade it".to_owned())
-            }
             CallError::Denied(why) => BackupError::Refused(why.to_string()),
             error => BackupError::Transient(format!("{name} does not answer: {error}")),
         })?;

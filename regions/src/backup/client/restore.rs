@@ -78,11 +78,8 @@ pub(crate) async fn restore_file(
         Err(why) if hold.take_back().await => return Err(unchanged(why)),
         Err(why) => return Err(format!("{} {STILL_HELD}", unchanged(why))),
     };
-    let restored = match plan.write(holders, file, undo, printer).await {
-        Ok(restored) => restored,
-        Err(why) if plan.can_hold => return Err(format!("{why}\n{STILL_HELD}")),
-        Err(why) => return Err(why),
-    };
+    let restored = plan.write(holders, file, undo, printer).await;
+    let restored = restored.map_err(|why| format!("{why}\n{STILL_HELD}"))?;
     hold.end().await.map_err(|why| {
         format!("{why}\nAll actors are restored, but some still hold their durable messages and reminders back. End that with `quorate restore --abandon`.")
     })?;
@@ -98,14 +95,14 @@ impl RestorePlan {
         hold: &mut CommandHold<'_>,
         printer: &mut Printer<'_>,
     ) -> Result<Option<File>, String> {
-        if self.can_hold {
+        printer.line(format_args!(
+            "durable messages and reminders of {} wait until the restore ends",
+            self.target_names()
+        ));
+        if let Some(busy) = hold.begin(&self.scope, self.is_total()).await? {
             printer.line(format_args!(
-                "durable messages and reminders of {} wait until the restore ends",
-                self.target_names()
+                "warning: {busy} is still busy, and may change other actors after they are restored"
             ));
-            if let Some(busy) = hold.begin(&self.scope, self.is_total()).await? {
-                printer.line(format_args!("warning: {busy} is still busy, and may change other actors after they are restored"));
-            }
         }
         let Some(path) = &self.arguments.undo else {
             return Ok(None);
@@ -222,7 +219,6 @@ impl RestorePlan {
             reminders: self.reminders.clone(),
             receivers: self.receivers.clone(),
             deletes,
-            has_hold: self.can_hold,
             lists_keys: !self.arguments.selection.keys.is_empty(),
         }
     }

@@ -33,8 +33,6 @@ pub(super) struct Transfer {
     pub(super) receivers: BTreeMap<String, String>,
     /// Whether the actors of the file are deleted rather than restored, as for `--prune`.
     pub(super) deletes: bool,
-    /// Whether the command has a hold, which keeps durable messages and reminders back (B13).
-    pub(super) has_hold: bool,
     /// Whether the outcome lists each key. Only a restore of named keys has few enough.
     pub(super) lists_keys: bool,
 }
@@ -126,11 +124,7 @@ impl ChunkJob {
                 goes_on: !rest.is_empty(),
                 rules: self.transfer.rules,
             };
-            let request = if self.transfer.has_hold {
-                BackupRequest::HeldWrite(part.clone(), write)
-            } else {
-                BackupRequest::Write(part.clone(), write)
-            };
+            let request = BackupRequest::Write(part.clone(), write);
             let report = holders.of(&part).await?.ask(&request).await;
             if let Err(error) = report.and_then(|it| self.note(it)) {
                 holders.recover(&part, &error, &mut failures).await?;

@@ -7,7 +7,6 @@
 //! item in a table or in the outbox of the actor before it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::io::{self, Write};
 
 use base64::Engine as _;
@@ -182,11 +181,7 @@ pub(crate) fn write_line(to: &mut impl Write, line: &impl Serialize) -> io::Resu
 
 /// Returns the last line, without its line end, for the digest of all lines before it.
 pub(crate) fn checksum_line(digest: Context) -> String {
-    let mut line = r#"{"sha256":""#.to_owned();
-    for byte in digest.finish().as_ref() {
-        let _ = write!(line, "{byte:02x}");
-    }
-    line + r#""}"#
+    format!(r#"{{"sha256":"{}"}}"#, hex::encode(digest.finish()))
 }
 
 fn bytes_of(text: &str) -> Option<Bytes> {

@@ -75,7 +75,7 @@ impl NodeBackups {
                 "this restore was abandoned, or another one has taken its place".to_owned(),
             ));
         };
-        self.write(run, part, data.clone(), write, true).await
+        self.write(run, part, data.clone(), write).await
     }
 
     pub(super) async fn end_hold(

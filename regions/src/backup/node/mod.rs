@@ -37,7 +37,6 @@ use crate::hosting::{HeldData, KEPT_BYTES_MAX, SingletonHost};
 use crate::id::{ResourceId, name_of};
 use crate::journal::NodeJournal;
 use crate::lease::RegionSet;
-use crate::persistence::{record_of, stored};
 use crate::records::WallTime;
 use crate::replica::Replica;
 use crate::singleton::RegisteredResource;
@@ -205,10 +204,7 @@ impl NodeBackups {
                 None => Ok(AuditEntry::default()),
             };
             let entry = entry.map_err(BackupError::Refused)?;
-            let is_write = matches!(
-                request,
-                BackupRequest::Write(..) | BackupRequest::HeldWrite(..)
-            );
+            let is_write = matches!(request, BackupRequest::Write(..));
             let answer = match self.check_origin(origin.as_ref(), &request).await {
                 Ok(()) => self.try_answer(node, run, request).await,
                 Err(why) => Err(why),
@@ -251,21 +247,14 @@ impl NodeBackups {
             BackupRequest::Close(part) => {
                 encoded(self.runs.with(run, |it| drop(it.snapshots.remove(&part))))
             }
-            BackupRequest::Reads(part, actor) => {
-                let record = record_of(actor.state.map(stored), actor.arguments);
-                encoded(Ok(self.held(&part)?.types.reads(&record)))
-            }
-            BackupRequest::Write(part, items) => {
-                let data = self.held(&part)?;
-                encoded(self.write(run, part, data, items, false).await)
-            }
+            BackupRequest::Unused7 | BackupRequest::Unused8 => Err(BackupError::Refused(
+                "this command is too old; use the `quorate` of the nodes' release".to_owned(),
+            )),
             BackupRequest::Holds => encoded(self.holds(node)),
             BackupRequest::Hold { part, is_total } => {
                 encoded(self.hold(run, &part, is_total).await)
             }
-            BackupRequest::HeldWrite(part, items) => {
-                encoded(self.write_held(run, part, items).await)
-            }
+            BackupRequest::Write(part, items) => encoded(self.write_held(run, part, items).await),
             BackupRequest::EndHold { part, abandons } => {
                 encoded(self.end_hold(run, &part, abandons).await)
             }

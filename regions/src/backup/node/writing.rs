@@ -81,7 +81,6 @@ impl NodeBackups {
         part: Part,
         data: HeldData,
         write: ItemWrite,
-        has_hold: bool,
     ) -> Result<WriteReport, BackupError> {
         let ItemWrite {
             job,
@@ -102,15 +101,10 @@ impl NodeBackups {
             )
         })?;
         if is_first {
-            let risk = if has_hold || name.is_paused {
-                ""
-            } else {
-                "; the command or a node has an earlier release, so durable messages and reminders go on meanwhile, and may be lost or run twice"
-            };
             tracing::warn!(
                 name = part.name,
                 replaces = rules.replaces,
-                "an operator restores saved data from a backup{risk}"
+                "an operator restores saved data from a backup"
             );
         }
         let epoch = data.lease.epoch();
@@ -237,11 +231,6 @@ impl IncomingActor {
             std::mem::take(&mut self.unwritten),
         );
         let rows = store().rows_of_key(&self.key);
-        if !rows.is_ready() {
-            return Err(SaveError::Failed(
-                "entries need format 4 in all regions; give all nodes the new release".to_owned(),
-            ));
-        }
         if matches!(self.spaces, NewSpaces::None) && !spaces.is_empty() {
             if rules.replaces
                 || is_vacant_for(

@@ -1,6 +1,5 @@
 //! Runs a node beside a server of the program, and ends both in the right order.
 
-use std::fmt;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -100,22 +99,13 @@ impl Cluster {
 }
 
 /// Reasons why [`Cluster::serve`] has failed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServeError<E> {
     /// The server has ended with this error.
+    #[error("the server has failed: {0}")]
     Server(E),
     /// The error of [`Cluster::leave`].
+    #[error("{0}")]
     Leave(quorate::Error),
 }
-
-impl<E: fmt::Display> fmt::Display for ServeError<E> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Server(error) => write!(f, "the server has failed: {error}"),
-            Self::Leave(error) => error.fmt(f),
-        }
-    }
-}
-
-impl<E: fmt::Debug + fmt::Display> std::error::Error for ServeError<E> {}

@@ -14,6 +14,7 @@ mod meaning;
 mod options;
 mod own_replica;
 mod settings;
+mod upgrade;
 mod waiting;
 mod warming;
 
@@ -396,6 +397,7 @@ impl NodeRuntime {
         actors.journal.clone_from(&self.journal);
         let is_known = |name: &String| name == "*" || singletons.iter().any(|it| it.name == name);
         let paused = config.node.paused.iter().cloned().partition(is_known);
+        let gates = self.open_gates(&singletons, &sender);
         let own = NodeFacts {
             process: self.process,
             name: MemberName {
@@ -417,6 +419,7 @@ impl NodeRuntime {
             retired: config.node.retired.clone(),
             names: self.names.clone(),
             records: self.stores.regions.clone(),
+            gates,
             starts: Arc::clone(&self.starts),
             clock: self.clock.clone(),
             journal: self.journal.clone(),

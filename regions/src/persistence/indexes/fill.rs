@@ -153,7 +153,7 @@ impl ShardRecords {
     }
 
     async fn read_fill(&self) -> Result<Option<FillRecord>, SaveError> {
-        let stored = self.index_rows()?.get(vec![FILL_KEY.to_owned()]);
+        let stored = (self as &dyn RowHost).get(vec![FILL_KEY.to_owned()]);
         decode(stored.await?.pop().flatten())
     }
 

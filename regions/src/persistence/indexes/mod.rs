@@ -25,7 +25,7 @@ mod update;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use quorate::durable::{SaveError, StoredState};
+use quorate::durable::StoredState;
 use quorate::host::Mutex;
 use tokio::sync::{Notify, Semaphore, watch};
 
@@ -33,7 +33,6 @@ pub(crate) use self::encoding::{IndexId, key_start, push_value, split_position, 
 use self::fill::Fill;
 pub(crate) use self::pages::{IndexRange, IndexedPage};
 pub(crate) use self::update::KeyIndexes;
-use super::rows::RowHost;
 use super::{KeyLocks, ShardRecords, record_of, stored};
 use crate::records::Record;
 
@@ -144,17 +143,6 @@ impl ShardRecords {
     /// be started to deliver it.
     pub(crate) async fn unattended_index_change(&self) {
         self.indexes.unattended.notified().await;
-    }
-
-    /// Returns access to the rows. Fails until all regions write format 4, because a holder of an
-    /// older release could not read the marker of a shard with rows (K18).
-    fn index_rows(&self) -> Result<&dyn RowHost, SaveError> {
-        let waits = || SaveError::Failed("indexes wait until all nodes are upgraded".to_owned());
-        self.backend
-            .rows()
-            .is_ready()
-            .then_some(self as _)
-            .ok_or_else(waits)
     }
 
     /// Returns whether two states have different rows in any index. A function that fails counts as

@@ -10,6 +10,7 @@ use tokio::time::timeout;
 
 use super::encoding::IndexId;
 use crate::persistence::ShardRecords;
+use crate::persistence::rows::RowHost;
 use crate::records::{KeyRange, PAGE_KEYS_MAX};
 
 /// The time for which a read waits for an incomplete index. That is enough to fill a small index.
@@ -51,7 +52,7 @@ impl ShardRecords {
         if range.needs_complete && !self.becomes_complete(id).await? {
             return Ok(None);
         }
-        let (host, prefix) = (self.index_rows()?, id.prefix());
+        let (host, prefix) = (self as &dyn RowHost, id.prefix());
         let key = |bound: &str| {
             prefix
                 .chars()
@@ -85,9 +86,8 @@ impl ShardRecords {
             return Ok(true);
         }
         // Until the stored list of complete indexes is read, this index may be complete, so the
-        // answer is `InDoubt`. The exception is while the regions do not write format 4 yet: that
-        // can last a whole upgrade, so the index then counts as incomplete.
-        let is_known = self.indexes.filled.borrow().is_some() || self.index_rows().is_err();
+        // answer is `InDoubt`.
+        let is_known = self.indexes.filled.borrow().is_some();
         self.if_valid(is_known.then_some(false).ok_or(SaveError::InDoubt)?)
     }
 }

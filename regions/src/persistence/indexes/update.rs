@@ -16,6 +16,7 @@ use super::encoding::{IndexId, RowList, RowSteps, decode};
 use super::state_of;
 use crate::backoff::Backoff;
 use crate::mutations::Mutation;
+use crate::persistence::rows::RowHost;
 use crate::persistence::{ShardRecords, stored};
 use crate::records::Record;
 use crate::report::{ActorProblem, metrics};
@@ -99,7 +100,7 @@ impl ShardRecords {
         keys: Vec<String>,
         is_pass: bool,
     ) -> Result<(), SaveError> {
-        let (host, mut guards) = (self.index_rows()?, Vec::new());
+        let (host, mut guards) = (self as &dyn RowHost, Vec::new());
         for key in keys
             .iter()
             .filter(|_| !Mutation::UpdatesWithoutLock.is_planted())
@@ -141,7 +142,7 @@ impl ShardRecords {
     ) -> Result<Vec<Option<Record>>, SaveError> {
         let (_gate, layout) = self.enter().await?;
         let mut paged = vec![None; keys.len()];
-        if is_pass && self.has_pages(&layout) {
+        if is_pass && layout.source.is_none() {
             let records = layout.store.load_many(keys.to_vec()).await?;
             paged = records
                 .into_iter()

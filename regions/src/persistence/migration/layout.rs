@@ -16,29 +16,26 @@ use crate::persistence::rows::RowLayout;
 use crate::persistence::{KeyPage, ShardStore};
 use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime, merge_agendas};
 
-use super::format_1::MapStore;
 use super::marker::{Marker, MoveStage};
+use super::upgrade::SavedStates;
 
 /// The time under which [`Agenda::Expiries`] lists blank records, so finding them needs no scan.
 pub(in crate::persistence) const BLANK_EXPIRY: WallTime = WallTime(0);
 
 /// The open stores of a shard.
 pub(in crate::persistence) struct StoreLayout {
-    /// `None` while `store` is the map.
-    pub(in crate::persistence) marker: Option<Marker>,
+    pub(in crate::persistence) marker: Marker,
     pub(in crate::persistence) store: Arc<dyn ShardStore>,
     pub(in crate::persistence) source: Option<Arc<dyn ShardStore>>,
-    /// The map, while it is the store or the source.
-    pub(in crate::persistence) map: Option<MapStore>,
+    /// The map, while it is the source.
+    pub(in crate::persistence) map: Option<Arc<SavedStates>>,
     /// `None` until the marker says that the shard has rows.
     pub(in crate::persistence) rows: Option<Arc<RowLayout>>,
 }
 
 impl StoreLayout {
     pub(in crate::persistence) fn is_moving(&self) -> bool {
-        self.marker
-            .as_ref()
-            .is_some_and(|it| it.stage != MoveStage::Settled)
+        self.marker.stage != MoveStage::Settled
     }
 
     /// Returns the record of a key, without copying it from the source.

@@ -14,10 +14,7 @@
 //! even a full map leaves room for the marker. In other stages no release reads records from the
 //! map, so the map can carry the hold of a restore (B14).
 //!
-//! Markers are stored for ever. A plain marker has version 2. If the shard has *rows*, such as the
-//! entries of tables, the same bytes get version 4, which older nodes refuse. If the marker has a
-//! named database, it gets version 6. Only that version stores the three fields that serde skips,
-//! just before the map (P2).
+//! The three fields that serde skips stand just before the map (P2).
 
 use quorate::durable::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
@@ -28,7 +25,7 @@ use crate::hosting::{HoldForm, Shapes, SplitState};
 use crate::persistence::StoreIdentity;
 use crate::records::MARKER_SHAPE;
 
-use super::format_1::SavedStates;
+use super::upgrade::{SavedStates, complete_old_marker};
 
 /// The place of a shard's records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +100,7 @@ impl Marker {
         shapes.with_confinement(self.confinement.is_confined())
     }
 
-    /// Returns whether the marker needs format 6.
+    /// Returns whether one of the stores is a named database.
     pub(crate) fn has_named_database(&self) -> bool {
         self.stores().any(StoreName::is_named)
     }
@@ -175,8 +172,7 @@ impl Marker {
         let (version, malformed) = (format::version(bytes)?, |_| DecodeError::Malformed);
         let ((_version, mut it), mut rest): ((u16, Self), _) =
             postcard::take_from_bytes(bytes).map_err(malformed)?;
-        (it.has_rows, it.source_identity) = (version >= FormatVersion::PAGES, it.identity);
-        if version >= FormatVersion::CALLS {
+        if !complete_old_marker(version, &mut it) {
             ((it.has_rows, it.source_identity, it.confinement), rest) =
                 postcard::take_from_bytes(rest).map_err(malformed)?;
         }
@@ -184,21 +180,15 @@ impl Marker {
     }
 
     pub(super) fn encode(&self, frozen: &SavedStates) -> Result<StoredState, SaveError> {
-        let bytes = if self.has_named_database() {
-            let last = (self.has_rows, self.source_identity, &self.confinement);
-            format::encode(FormatVersion::CALLS, &(self, last, frozen))
-        } else if self.has_rows {
-            format::encode(FormatVersion::PAGES, &(self, frozen))
-        } else {
-            format::encode(FormatVersion::RECORDS, &(self, frozen))
-        };
+        let skipped = (self.has_rows, self.source_identity, &self.confinement);
+        let bytes = format::encode(FormatVersion::BASELINE, &(self, skipped, frozen));
         Ok(StoredState {
             shape: MARKER_SHAPE,
             bytes: bytes.map_err(|error| SaveError::Failed(error.to_string()))?,
         })
     }
 
-    /// Reads the state of a shard. Without a marker, the map is still in use.
+    /// Reads the state of a shard. A state that is no marker is a map.
     pub(super) fn decode(
         state: Option<StoredState>,
     ) -> Result<(Option<Self>, SavedStates), SaveError> {

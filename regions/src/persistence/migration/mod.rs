@@ -10,12 +10,11 @@
 //! regions that may have the shard's data (J1). A save is *in doubt* if its outcome is unknown.
 //!
 //! - `marker`: the shard's own saved state, which names the store.
-//! - `format_1`: the map, which is that state in format 1 and has the data of all keys.
 //! - `layout`: finds a record while the shard has one store or two.
 //! - `mover`: opens the stores, and copies the records; `progress` answers operators.
 //! - `spread`: chooses among several databases.
+//! - `upgrade`: reads the map, and the markers of earlier formats.
 
-mod format_1;
 mod layout;
 mod marker;
 mod mover;
@@ -23,6 +22,7 @@ mod progress;
 mod spread;
 #[cfg(test)]
 mod tests;
+mod upgrade;
 
 pub(crate) use layout::is_blank;
 pub(super) use layout::{BLANK_EXPIRY, StoreLayout, blank};

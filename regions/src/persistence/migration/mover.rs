@@ -18,16 +18,17 @@ use crate::persistence::shard_records::{ShardRecords, StoreAccess};
 use crate::persistence::{ShardPresence, ShardStore, StoreIdentity};
 use crate::records::Agenda;
 
-use super::format_1::{MapStore, SavedStates};
 use super::layout::{BLANK_EXPIRY, StoreLayout, is_blank};
 use super::marker::{Marker, MoveStage};
 use super::spread::same_database;
+use super::upgrade::SavedStates;
 
 /// The pause after a failed step. It doubles up to the maximum.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), PAUSE_MAX);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
-/// The time for which an empty shard waits for format 2, so that a new cluster needs no map.
-const READY_WAIT: Duration = Duration::from_millis(500);
+/// The time for which a new shard waits to learn the store of the first shard of its name, if this
+/// node's file names no database.
+const FIRST_SHARD_WAIT: Duration = Duration::from_millis(500);
 /// The number of keys that are copied or deleted as one batch.
 const PAGE_KEYS: u16 = 128;
 
@@ -94,81 +95,63 @@ impl Mover {
         }
     }
 
-    /// Loads the state of the shard. An empty shard gets its marker before its first request. So
-    /// does a confined shard, because its map would be stored in all regions.
+    /// Loads the state of the shard. A shard without a marker gets one before its first request.
     async fn open(&mut self) -> Result<StoreAccess, SaveError> {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
-        let backend = Arc::clone(&self.records.backend);
-        if marker.is_none() && (map.is_empty() || backend.is_confined()) {
-            let Some(store) = self.first_store().await? else {
-                return self.access(marker, map);
-            };
-            let mut marker = self.first_marker(store);
-            if !map.is_empty() {
-                marker.stage = MoveStage::Importing;
-            }
-            if let Some(why) = backend.refusal(&marker) {
-                return Ok(StoreAccess::Refused(marker, why));
-            }
-            let marker = self.claim(marker, None).await?;
-            let saved = self.state.save(Some(marker.encode(&map)?)).await;
-            backend.rows().await_format().await;
-            return match saved {
-                Ok(()) => self.access(Some(marker), map),
-                Err(_) => self.reload().await,
-            };
+        if let Some(marker) = marker {
+            return self.access(marker, map);
         }
-        self.access(marker, map)
+        let store = self.first_store().await?;
+        let confinement = self.records.backend.confinement(&store);
+        let mut marker = Marker::first(store, confinement);
+        if !map.is_empty() {
+            marker.stage = MoveStage::Importing;
+        }
+        if let Some(why) = self.records.backend.refusal(&marker) {
+            return Ok(StoreAccess::Refused(marker, why));
+        }
+        let marker = self.claim(marker, None).await?;
+        match self.state.save(Some(marker.encode(&map)?)).await {
+            Ok(()) => self.access(marker, map),
+            Err(error) => self.reload(error).await,
+        }
     }
 
-    /// Returns the store of an empty shard; `None` if it must begin with the map.
-    async fn first_store(&self) -> Result<Option<StoreName>, SaveError> {
+    /// Returns the store of a shard without a marker.
+    async fn first_store(&self) -> Result<StoreName, SaveError> {
         let backend = &self.records.backend;
         if let Some(database) = backend.first_database().await? {
-            return Ok(Some(database));
+            return Ok(database);
         }
-        // A shard that is meant for a database must not begin with the map. The database may have
-        // records that a lost cluster has left, and the map would hide them.
-        let may_use_map = backend.named_store() == StoreName::Regions;
-        let wait = if may_use_map { READY_WAIT } else { PAUSE_MAX };
+        // A shard that is meant for a database must wait for it. The database may have records that
+        // a lost cluster has left, and a marker for the regions would hide them.
+        let is_for_regions = backend.named_store() == StoreName::Regions;
+        let wait = if is_for_regions {
+            FIRST_SHARD_WAIT
+        } else {
+            PAUSE_MAX
+        };
         match tokio::time::timeout(wait, backend.first_store()).await {
-            Ok(store) if !store.is_named() => Ok(Some(store)),
-            Err(_) if !may_use_map => Err(backend.why_no_store().await),
+            Ok(store) if !store.is_named() => Ok(store),
+            Err(_) if !is_for_regions => Err(backend.why_no_store().await),
             // `first_database` fails if other shards have got named databases meanwhile.
-            _ => backend.first_database().await,
+            _ => Ok(backend
+                .first_database()
+                .await?
+                .unwrap_or(StoreName::Regions)),
         }
-    }
-
-    fn first_marker(&self, store: StoreName) -> Marker {
-        let confinement = self.records.backend.confinement(&store);
-        Marker::first(store, confinement)
     }
 
     /// Does the work of the present stage, and saves the marker of the next one.
     async fn advance(&mut self, layout: &StoreLayout) -> Result<(), SaveError> {
-        let Some(marker) = layout.marker.clone() else {
-            let backend = &self.records.backend;
-            let store = match backend.first_database().await? {
-                Some(database) => database,
-                None => match backend.first_store().await {
-                    // The next attempt reports that this node's configuration lacks `databases`.
-                    StoreName::Named(_) => return Ok(()),
-                    store => store,
-                },
-            };
-            let marker = self.claim(self.first_marker(store), None).await?;
-            return self.switch(marker, layout.map.as_ref()).await;
-        };
-        let backend = Arc::clone(&self.records.backend);
+        let (marker, backend) = (layout.marker.clone(), Arc::clone(&self.records.backend));
         let request = tokio::select! {
             biased;
-            () = backend.rows().wanted(), if !marker.has_rows => {
-                return self.add_rows(marker, layout.map.as_ref()).await;
-            }
+            () = backend.rows().wanted(), if !marker.has_rows => return self.add_rows(layout).await,
             request = self.work(&marker, layout) => request?,
         };
         let Some(request) = request else {
-            return self.switch(marker.next(), None).await;
+            return self.switch(marker.next()).await;
         };
         // The operator may have stopped waiting.
         if !request.begun.is_closed() {
@@ -209,12 +192,12 @@ impl Mover {
     }
 
     /// Sets `has_rows` in the marker. Requests need not wait, because their stores do not change.
-    async fn add_rows(
-        &mut self,
-        mut marker: Marker,
-        map: Option<&MapStore>,
-    ) -> Result<(), SaveError> {
-        marker.has_rows = true;
+    async fn add_rows(&mut self, layout: &StoreLayout) -> Result<(), SaveError> {
+        let marker = Marker {
+            has_rows: true,
+            ..layout.marker.clone()
+        };
+        let map = layout.map.as_deref().cloned().unwrap_or_default();
         self.save_marker(marker, map).await
     }
 
@@ -251,7 +234,7 @@ impl Mover {
         let marker = from.towards(to.clone(), confinement)?;
         if to == from.store {
             self.check(&marker)?;
-            return self.switch(marker, None).await;
+            return self.switch(marker).await;
         }
         let marker = self.claim(marker, Some(from.identity)).await?;
         let are_databases = marker.stores().all(|it| *it != StoreName::Regions);
@@ -273,7 +256,7 @@ impl Mover {
             self.clear(&target).await?;
         }
         self.clear_rows(&to, marker.identity, &marker).await?;
-        self.switch(marker, None).await
+        self.switch(marker).await
     }
 
     /// Fails if this node may not run the shard with a new marker.
@@ -299,38 +282,27 @@ impl Mover {
         })
     }
 
-    /// Saves a marker, with a read-only copy of `map` in it, while all requests wait.
-    async fn switch(&mut self, marker: Marker, map: Option<&MapStore>) -> Result<(), SaveError> {
+    /// Saves a marker while all requests wait.
+    async fn switch(&mut self, marker: Marker) -> Result<(), SaveError> {
         let records = Arc::clone(&self.records);
         let _gate = records.gate.write().await;
-        self.save_marker(marker, map).await
+        self.save_marker(marker, SavedStates::default()).await
     }
 
-    async fn save_marker(
-        &mut self,
-        mut marker: Marker,
-        map: Option<&MapStore>,
-    ) -> Result<(), SaveError> {
-        let frozen = match map {
-            Some(map) => map.contents().await?,
-            None => SavedStates::default(),
-        };
-        if !frozen.is_empty() {
-            marker.stage = MoveStage::Importing;
-        }
-        let saved = self.state.save(Some(marker.encode(&frozen)?)).await;
-        let access = match saved {
-            Ok(()) => self.access(Some(marker), frozen),
-            Err(_) => self.reload().await,
+    async fn save_marker(&mut self, marker: Marker, map: SavedStates) -> Result<(), SaveError> {
+        let saved = self.state.save(Some(marker.encode(&map)?)).await;
+        let access = match saved.clone() {
+            Ok(()) => self.access(marker, map),
+            Err(error) => self.reload(error).await,
         };
         self.publish(access).and(saved)
     }
 
-    /// Loads the marker after a save with an unknown outcome. The load decides that outcome,
-    /// because every later holder will find the marker that was loaded (L31).
-    async fn reload(&mut self) -> Result<StoreAccess, SaveError> {
+    /// Loads the marker after its save has failed with `error`. The load decides the outcome of
+    /// that save, because every later holder will find the marker that was loaded (L31).
+    async fn reload(&mut self, error: SaveError) -> Result<StoreAccess, SaveError> {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
-        self.access(marker, map)
+        self.access(marker.ok_or(error)?, map)
     }
 
     fn publish(&self, access: Result<StoreAccess, SaveError>) -> Result<(), SaveError> {
@@ -340,35 +312,21 @@ impl Mover {
     }
 
     /// Opens the stores that the state of the shard names.
-    fn access(
-        &mut self,
-        marker: Option<Marker>,
-        map: SavedStates,
-    ) -> Result<StoreAccess, SaveError> {
-        let Some(marker) = marker else {
-            let map = MapStore::new(Arc::clone(&self.state), map);
-            return Ok(StoreAccess::Open(Arc::new(StoreLayout {
-                marker: None,
-                store: Arc::new(map.clone()),
-                source: None,
-                map: Some(map),
-                rows: None,
-            })));
-        };
+    fn access(&mut self, marker: Marker, map: SavedStates) -> Result<StoreAccess, SaveError> {
         if let Some(why) = self.records.backend.refusal(&marker) {
             return Ok(StoreAccess::Refused(marker, why));
         }
-        let map = (marker.stage == MoveStage::Importing).then(|| MapStore::frozen(map));
+        let map = (marker.stage == MoveStage::Importing).then(|| Arc::new(map));
         let source = match marker.source() {
             Some(source) => Some(self.store(source, marker.source_identity)?),
-            None => map.clone().map(|map| Arc::new(map) as _),
+            None => map.clone().map(|map| map as _),
         };
         Ok(StoreAccess::Open(Arc::new(StoreLayout {
             store: self.store(&marker.store, marker.identity)?,
             source,
             map,
             rows: self.open_rows(&marker)?,
-            marker: Some(marker),
+            marker,
         })))
     }
 

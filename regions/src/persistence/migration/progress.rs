@@ -11,8 +11,6 @@ use crate::persistence::ShardRecords;
 use crate::records::ShardTotals;
 use crate::report::ActorProblem;
 
-use super::format_1::MapStore;
-use super::marker::Marker;
 use super::mover::MoveRequest;
 
 /// The longest wait for the first marker of a move. The move may still begin later.
@@ -21,7 +19,7 @@ const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The place of a shard's records, as its holder reports it to operators.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ShardStorage {
-    /// `None` while the shard still keeps its data in the map of format 1.
+    /// `None` only from a holder of the previous release, for a shard that is still a map.
     pub(crate) store: Option<StoreName>,
     /// The store from which records are being copied.
     pub(crate) source: Option<StoreName>,
@@ -43,13 +41,13 @@ impl ShardStorage {
 impl ShardRecords {
     pub(crate) async fn storage(&self) -> Result<ShardStorage, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        let (marker, problems) = (layout.marker.as_ref(), self.lease_problems());
+        let (marker, problems) = (&layout.marker, self.lease_problems());
         let undeliverable = problems.table().count(ActorProblem::ReminderUnreadable);
         Ok(ShardStorage {
-            store: marker.map(|it| it.store.clone()),
-            source: marker.and_then(Marker::source).cloned(),
+            store: Some(marker.store.clone()),
+            source: marker.source().cloned(),
             is_moving: layout.is_moving(),
-            map: layout.map.as_ref().map(MapStore::totals),
+            map: layout.map.as_ref().map(|it| it.totals()),
             undeliverable: undeliverable as u64,
             problem: self.failure(),
         })
@@ -63,12 +61,7 @@ impl ShardRecords {
         leaves_confinement: bool,
     ) -> Result<ShardStorage, SaveError> {
         let layout = self.enter().await?.1;
-        let Some(marker) = &layout.marker else {
-            let why = "the regions still write format 1; give all nodes the new release first";
-            return Err(SaveError::Failed(
-                self.failure().unwrap_or_else(|| why.to_owned()),
-            ));
-        };
+        let marker = &layout.marker;
         let confinement = (!leaves_confinement).then(|| self.backend.confinement(to));
         let wanted = confinement.clone().unwrap_or_default();
         if !layout.is_moving() && (marker.store != *to || marker.confinement != wanted) {
@@ -91,7 +84,6 @@ impl ShardRecords {
 
     /// Returns the confinement that the marker records.
     pub(crate) async fn confinement(&self) -> Result<Confinement, SaveError> {
-        let marker = self.enter().await?.1.marker.clone();
-        Ok(marker.map(|it| it.confinement).unwrap_or_default())
+        Ok(self.enter().await?.1.marker.confinement.clone())
     }
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use quorate::durable::{SaveError, StateStore, StoredState, Storing};
 use quorate::host::Mutex;
 use tokio::sync::{Semaphore, watch};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::sleep;
 
 use crate::cluster_time::ClusterTime;
 use crate::config::StoreKind::{Postgres, Regions};
@@ -28,7 +28,7 @@ use crate::records::{
 };
 use crate::report::Subject;
 
-use super::format_1::SavedStates;
+use super::upgrade::SavedStates;
 use super::{Marker, MoveStage, ShardPresence, ShardStorage};
 
 const KEYS: [&str; 7] = ["", "a", "b", "c", "d", "e", "f"];
@@ -64,7 +64,6 @@ struct Holder {
     epoch: u64,
     store: usize,
     rows: Arc<LeaseRows>,
-    ready_at: Instant,
     /// The time that this holder knows to have passed.
     passed: WallTime,
     permits: Arc<Semaphore>,
@@ -194,11 +193,7 @@ impl ShardBackend for Holder {
     }
 
     fn first_store(&self) -> Task<StoreName> {
-        let ready = sleep_until(self.ready_at);
-        Box::pin(async {
-            ready.await;
-            StoreName::Regions
-        })
+        Box::pin(std::future::ready(StoreName::Regions))
     }
 
     fn why_no_store(&self) -> Task<SaveError> {
@@ -302,7 +297,7 @@ impl Run {
         let _fault = quorate::host::plant(mutation);
         let (mut map, mut allowed) = (SavedStates::default(), BTreeMap::new());
         for key in KEYS.into_iter().chain([SLEEPER]) {
-            map.set(key, record(1)).expect("there is room");
+            map.insert(key, record(1));
             allowed.insert(key, vec![Some(1)]);
         }
         let state = Some(StoredState::of(&map));
@@ -317,7 +312,6 @@ impl Run {
             store: 0,
             rows: rows::unused(),
             problems: no_problems(),
-            ready_at: Instant::now() + Duration::from_millis(15),
             passed: IMPORT_TIME,
             permits: Arc::new(Semaphore::new(2)),
         };

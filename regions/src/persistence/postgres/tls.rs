@@ -50,8 +50,7 @@ pub(super) struct EncryptedSocket {
 impl DatabaseTls {
     /// Reads the PEM files that the settings name.
     pub(super) fn read(settings: &TlsSettings) -> Result<Self, String> {
-        #[allow(deprecated, reason = "the other provider needs C++ and cmake")]
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(quorate::host::crypto_provider());
         let (ca, algorithms) = (
             &settings.authorities,
             provider.signature_verification_algorithms,

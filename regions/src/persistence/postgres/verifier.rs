@@ -60,7 +60,7 @@ impl DatabaseVerifier {
     /// Returns the certificate if it is direct and valid.
     fn direct<'a>(&self, der: &'a CertificateDer<'_>, now: UnixTime) -> Option<Certificate<'a>> {
         let certificate = Certificate::parse(der).filter(|it| it.is_valid_at(now))?;
-        let (signed, signature) = (certificate.signed, certificate.signature);
+        let (signed, signature) = (certificate.signed, &certificate.signature);
         // Skip authorities with name constraints, because this code does not check a common name
         // against such constraints.
         let mut signers = self
@@ -101,7 +101,8 @@ impl ServerCertVerifier for DatabaseVerifier {
         if self.host_check != HostCheck::Never {
             let named = parsed().map_err(|_| CertificateError::NotValidForName.into());
             if let Err(error) = named.and_then(|it| verify_server_name(it, host)) {
-                let name = self.direct(der, now).and_then(|it| it.sole_name());
+                let direct = self.direct(der, now);
+                let name = direct.as_ref().and_then(Certificate::sole_name);
                 let name = name.filter(|it| {
                     it.eq_ignore_ascii_case(host.to_str().as_bytes())
                         || (self.host_check == HostCheck::UnlessInstance && is_instance(it))

@@ -128,7 +128,7 @@ impl RegionLink {
                 let (ops, callers) = parts.unzip();
                 let request = RecordRequest { binding, ops };
                 let answer = match self.remotes.get(&self.region) {
-                    Some(remote) => remote.records(&request, self.timeout).await.ok(),
+                    Some(remote) => remote.records(&request, self.timeout).await,
                     None => None,
                 };
                 if answer.is_some() {

@@ -4,12 +4,13 @@
 //! - `shard`: drives the state machine that reads and writes the records of one shard.
 //! - `search`: asks whether a shard exists.
 //! - `link`: carries the operations of all shards to one region, in batches.
-//! - `formats`: finds out whether all regions write format 4, or format 6.
+//! - `upgrade`: the gate that a node passes before it runs actors with saved data.
 
-mod formats;
 mod link;
 mod search;
 mod shard;
 mod store;
+mod upgrade;
 
 pub(crate) use store::QuorumStore;
+pub(crate) use upgrade::Gate;

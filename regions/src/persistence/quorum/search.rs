@@ -1,12 +1,17 @@
 //! Finds out whether a shard exists, without opening it.
 
+use std::time::Duration;
+
 use futures_util::future::join_all;
 
 use crate::id::ResourceId;
 use crate::lease::majority;
 use crate::records::{RecordOp, RecordReply, ShardRead};
 
-use super::store::{QuorumStore, READY_PAUSE};
+use super::store::QuorumStore;
+
+/// The pause before the regions are asked again.
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 impl QuorumStore {
     /// Returns whether any holder has opened a shard. It asks until a majority has answered.
@@ -26,7 +31,7 @@ impl QuorumStore {
             if fences.len() >= quorum {
                 return fences.iter().any(Option::is_some);
             }
-            tokio::time::sleep(READY_PAUSE).await;
+            tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
 }

@@ -2,18 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use futures_util::StreamExt as _;
-use futures_util::future::join_all;
-use futures_util::stream::FuturesUnordered;
 use quorate::durable::{SaveError, Storing};
-use quorate::host::{Mutex, erased};
+use quorate::host::Mutex;
 use tokio::runtime::Handle;
-use tokio::sync::{OnceCell, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 
-use crate::format::FormatVersion;
-use crate::id::{Epoch, RegionName, ResourceId, Scope};
+use crate::id::{Epoch, RegionName, ResourceId};
 use crate::lease::{Binding, RegionSet, Time, Timing};
 use crate::os::clock::HostClock;
 use crate::persistence::{RecordStore, ShardStore, stored};
@@ -23,19 +18,15 @@ use crate::records::{
 };
 use crate::rpc::RemoteRegions;
 
-use super::formats::FormatQuestion;
 use super::link::{RegionLink, adopt};
 use super::shard::QuorumShard;
-
-/// The pause before the regions are asked again whether they write a format.
-pub(super) const READY_PAUSE: Duration = Duration::from_millis(500);
 
 /// Operations above this size have links and sessions of their own, so that they delay no others.
 const SMALL_BYTES_MAX: usize = 16 << 10;
 
 /// The records in the regions. Clones share their links.
 #[derive(Clone)]
-pub(crate) struct QuorumStore(pub(super) Arc<Shared>);
+pub(crate) struct QuorumStore(Arc<Shared>);
 
 /// The kinds of operations that have links and sessions of their own.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,7 +36,7 @@ enum Traffic {
     Repairs,
 }
 
-pub(super) struct Shared {
+struct Shared {
     own: RegionName,
     timing: Timing,
     clock: HostClock,
@@ -55,11 +46,6 @@ pub(super) struct Shared {
     remotes: [Arc<RemoteRegions>; 3],
     /// The links to each region that has ever voted.
     links: Mutex<BTreeMap<(RegionName, Traffic), Arc<RegionLink>>>,
-    /// Set when the regions write format 2. Index 0 is for regional names, 1 for global ones.
-    ready: [OnceCell<()>; 2],
-    /// Whether the regions write a format. The outer index is 0 for format 4, and 1 for format 6.
-    /// The inner index is the scope, as in `ready`.
-    pub(super) formats: [[FormatQuestion; 2]; 2],
     budget: RepairBudget,
     backlog: Mutex<BTreeMap<RegionName, u64>>,
 }
@@ -80,8 +66,6 @@ impl QuorumStore {
             config: watch::Sender::default(),
             remotes,
             links: Mutex::default(),
-            ready: Default::default(),
-            formats: Default::default(),
             budget: RepairBudget::default(),
             backlog: Mutex::default(),
         }))
@@ -96,19 +80,6 @@ impl QuorumStore {
     /// learns newer configurations from the regions' answers.
     pub(crate) fn adopt(&self, config: &RegionSet) {
         adopt(&self.0.config, config);
-    }
-
-    /// Completes when all regions of this shard write the format that has records (K14).
-    pub(crate) async fn ready(&self, shard: &ResourceId) {
-        let is_global = shard.scope == Scope::Global;
-        let asking = async || {
-            while !self.have_records(shard).await {
-                tokio::time::sleep(READY_PAUSE).await;
-            }
-        };
-        self.0.ready[usize::from(is_global)]
-            .get_or_init(asking)
-            .await;
     }
 
     /// Returns the regions that this node repairs, each with the number of records left to compare.
@@ -126,27 +97,6 @@ impl QuorumStore {
             let sum = sums.entry(region).or_default();
             *sum = sum.wrapping_add(change);
         }
-    }
-
-    /// Returns whether all regions can store records. A global shard in any region proves this,
-    /// because no such shard is created before all regions can. So a new name need not wait for a
-    /// region that is down.
-    async fn have_records(&self, shard: &ResourceId) -> bool {
-        let voters = self.voters(shard).await;
-        let asks = voters.into_iter();
-        let asks = asks.map(|(region, binding)| self.ask(region, binding, RecordOp::Shards(None)));
-        let (mut answers, mut have_all): (FuturesUnordered<_>, _) = (asks.collect(), true);
-        while let Some(answer) = answers.next().await {
-            match answer {
-                Some(RecordReply::Shards(all))
-                    if all.iter().any(|it| it.scope == Scope::Global) =>
-                {
-                    return true;
-                }
-                answer => have_all &= answer.is_some(),
-            }
-        }
-        have_all
     }
 
     /// Returns the usage figures of a shard in the nearest region.
@@ -213,19 +163,7 @@ impl QuorumStore {
             _ => Traffic::Large,
         };
         let link = self.link(region, traffic);
-        if op.format() < FormatVersion::PAGES || self.writes_pages(region) {
-            return link.send(binding, op, Box::new(on_answer));
-        }
-        let send = |part| {
-            let (answer, answered) = oneshot::channel();
-            link.send(binding, part, Box::new(|it| drop(answer.send(it))));
-            answered
-        };
-        let parts = join_all(op.in_format_2().into_iter().map(send));
-        self.runtime().spawn(erased(async move {
-            let parts: Option<_> = parts.await.into_iter().map(|it| it.ok()?).collect();
-            on_answer(parts.and_then(OpAnswer::joined));
-        }));
+        link.send(binding, op, Box::new(on_answer));
     }
 
     fn link(&self, region: &RegionName, traffic: Traffic) -> Arc<RegionLink> {
@@ -266,9 +204,6 @@ impl RecordStore for QuorumStore {
         let (near, timing) = (self.0.own.clone(), self.0.timing);
         let holder = ShardHolder::new(shard.clone(), epoch, near, timing, has_open_effect);
         let holder = holder.with_budget(self.0.budget.clone());
-        // Start the check for format 4 now, before rows need that format. The check first succeeds
-        // only when all regions answer, and one of them may be down later.
-        self.watch_pages(shard);
         Arc::new(QuorumShard::open(self.clone(), holder))
     }
 

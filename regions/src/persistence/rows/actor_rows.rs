@@ -73,15 +73,6 @@ impl ActorRows {
 }
 
 impl RowStore for ActorRows {
-    fn is_ready(&self) -> bool {
-        self.host.rows().is_ready()
-    }
-
-    fn allow_calls(&self) -> Storing<()> {
-        let host = Arc::clone(&self.host);
-        Box::pin(async move { host.rows().allow_calls().await })
-    }
-
     fn create(&self, space: RowSpace) -> Storing<()> {
         let guard = self.begin_write([space.id].into());
         let row = SpaceRow {

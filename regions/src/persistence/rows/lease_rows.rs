@@ -80,28 +80,8 @@ impl LeaseRows {
         }
     }
 
-    /// Returns whether rows may be used: all regions write format 4, so every later holder of the
-    /// lease can read them (K18).
-    pub(in crate::persistence) fn is_ready(&self) -> bool {
-        let stores = self.stores.upgrade();
-        stores.is_some_and(|it| it.regions.has_pages(&self.resource))
-    }
-
-    /// See [`Stores::allow_calls`].
-    pub(super) async fn allow_calls(&self) -> Result<(), SaveError> {
-        let stores = self.stores.upgrade().ok_or(SaveError::InDoubt)?;
-        stores.allow_calls(&self.resource).await
-    }
-
     pub(super) fn mark_snapshot(&self, room: Arc<Semaphore>) -> Arc<BackupSnapshot> {
         self.snapshots.mark(self.clock.passed(), room)
-    }
-
-    /// See [`Stores::await_format`].
-    pub(in crate::persistence) async fn await_format(&self) {
-        if let Some(stores) = self.stores.upgrade() {
-            stores.await_format(&self.resource).await;
-        }
     }
 
     /// Notes that there are rows, or will be, so that their stores must be opened.

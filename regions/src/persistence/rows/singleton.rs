@@ -39,8 +39,6 @@ pub(crate) struct SingletonRows {
     rows: LeaseRows,
     epoch: Epoch,
     cell: Arc<ValidityCell>,
-    /// Whether the actor has a `#[saved]` state.
-    is_stateful: bool,
     /// The store of the rows, which is set on first use. The end of the lease sets it to `None` if
     /// it is still unset, so that it is not opened afterwards.
     layout: OnceLock<Option<Arc<RowLayout>>>,
@@ -62,17 +60,11 @@ struct ConfirmedState {
 struct CloseRows<'a>(&'a SingletonRows);
 
 impl SingletonRows {
-    pub(crate) fn new(
-        rows: LeaseRows,
-        epoch: Epoch,
-        cell: Arc<ValidityCell>,
-        is_stateful: bool,
-    ) -> Self {
+    pub(crate) fn new(rows: LeaseRows, epoch: Epoch, cell: Arc<ValidityCell>) -> Self {
         Self {
             rows,
             epoch,
             cell,
-            is_stateful,
             layout: OnceLock::new(),
             requests: AtomicU64::new(0),
             confirmed: watch::Sender::default(),
@@ -100,11 +92,11 @@ impl SingletonRows {
         let has_saved = (replica.borrow().as_ref())
             .is_none_or(|it| it.read(|acceptor, _, _| acceptor.saved(resource).is_some()));
         drop(replica);
-        if has_saved && let Some(stores) = self.rows.stores.upgrade() {
-            stores.regions.pages_ready(resource).await;
-            if stores.regions.was_opened(&shard_of_rows(resource)).await {
-                return;
-            }
+        if has_saved
+            && let Some(stores) = self.rows.stores.upgrade()
+            && stores.regions.was_opened(&shard_of_rows(resource)).await
+        {
+            return;
         }
         pending::<()>().await;
     }
@@ -158,23 +150,15 @@ impl StateRows for SingletonRows {
     }
 
     fn of_actor(self: Arc<Self>) -> Arc<dyn RowStore> {
-        // This call starts the check for format 4, so the answer is known before rows are needed.
-        self.rows.is_ready();
         let (host, owner) = (self as _, Arc::default());
         Arc::new(ActorRows { host, owner })
     }
 
-    fn note_load(self: Arc<Self>, state: Option<&StoredState>) -> Task<()> {
+    fn note_load(&self, state: Option<&StoredState>) {
         if let Some(journal) = &self.rows.journal {
             journal.note_load("", Some(&record_of(state.cloned(), None)));
         }
         self.confirm(self.next_state(state));
-        let is_new = state.is_none() && self.is_stateful;
-        Box::pin(async move {
-            if is_new {
-                self.rows.await_format().await;
-            }
-        })
     }
 
     fn begin_save(self: Arc<Self>, state: Option<&StoredState>) -> Box<dyn FnOnce() + Send> {

@@ -240,17 +240,17 @@ impl DataDir {
         let mut disk = [0; 16];
         getrandom::fill(&mut disk)?;
         let disk = DiskId(u128::from_le_bytes(disk));
-        // Use the oldest format, because the group that this node joins next may still write it.
-        let oldest = FormatVersion::OLDEST;
+        // The group that this node joins next may not write a newer format yet.
+        let baseline = FormatVersion::BASELINE;
         let values = [
             (
                 DiskKey::FormationState,
-                format::encode(oldest, &FormationState::default()),
+                format::encode(baseline, &FormationState::default()),
             ),
-            (DiskKey::Disk, format::encode(oldest, &disk)),
+            (DiskKey::Disk, format::encode(baseline, &disk)),
             (
                 DiskKey::Discarded,
-                format::encode(oldest, &writer.records().disk()),
+                format::encode(baseline, &writer.records().disk()),
             ),
         ];
         let mut writes = vec![Write::RemoveRaftState, Deletions::mark()];
@@ -292,11 +292,6 @@ impl DataDir {
     ///
     /// If this future is dropped, the disk has the old or the new state.
     pub async fn save_formation(&mut self, formation: FormationState) -> io::Result<()> {
-        if formation.formed.iter().any(|it| it.id.is_thin()) {
-            // Save in a format that earlier releases refuse. They do not know thin replicas, which
-            // have no records, and might let this replica vote.
-            self.writer.formats().follow(FormatVersion::THIN_REPLICAS);
-        }
         self.writer
             .write(vec![self.writer.put(DiskKey::FormationState, &formation)?])
             .await?;

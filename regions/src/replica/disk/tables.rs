@@ -109,7 +109,6 @@ impl StoredRaftState {
                     self.vote = Some(Vote::new(last.leader_id.term, last.leader_id.node_id));
                 }
             }
-            self.version = self.version.max(FormatVersion::RECORDS);
             self.snapshot = Some(checkpoint);
         }
         let applied = self.snapshot.as_ref().and_then(|it| it.meta.last_log_id);

@@ -26,7 +26,7 @@ const ACCEPTOR_BYTES_MAX: usize = 256 << 20;
 /// A part of the encoded acceptor. The answer to the last part is the result of installing the
 /// snapshot; the other parts have an empty answer.
 #[derive(Serialize, Deserialize)]
-pub(super) struct SnapshotChunk {
+pub(in crate::replica) struct SnapshotChunk {
     pub(super) vote: encoded::Vote,
     pub(super) meta: encoded::SnapshotMeta,
     pub(super) offset: u64,
@@ -36,7 +36,7 @@ pub(super) struct SnapshotChunk {
 
 /// A part of a snapshot since format 2.
 #[derive(Serialize, Deserialize)]
-pub(super) struct SnapshotPart {
+pub(in crate::replica) struct SnapshotPart {
     /// A chunk of the acceptor. Its bytes are empty in a part that carries rows.
     pub(super) chunk: SnapshotChunk,
     /// The number of rows in all earlier parts.

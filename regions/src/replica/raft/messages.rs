@@ -51,7 +51,7 @@ impl From<AppendEntriesRequest> for raft::AppendEntriesRequest<Types> {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) enum AppendEntriesResponse {
+pub(in crate::replica) enum AppendEntriesResponse {
     /// All entries of the request are on the follower's disk.
     Success,
     /// No release sends this variant. It remains so that the later variants keep their numbers.
@@ -161,7 +161,7 @@ impl From<VoteResponse> for raft::VoteResponse<Types> {
 
 /// The answer to the last part of a snapshot.
 #[derive(Serialize, Deserialize)]
-pub(super) struct SnapshotResponse {
+pub(in crate::replica) struct SnapshotResponse {
     /// The leader's vote, or a higher one if the snapshot was refused.
     pub(super) vote: Vote,
 }

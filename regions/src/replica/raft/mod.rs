@@ -18,7 +18,7 @@ pub(super) mod erasure;
 mod followers;
 #[cfg(test)]
 mod format_tests;
-mod incoming;
+pub(super) mod incoming;
 pub(super) mod learners;
 pub(super) mod log;
 mod messages;

@@ -102,22 +102,10 @@ pub(in super::super) struct RemoteReplica {
 }
 
 impl RemoteReplica {
-    /// Calls the replica with a request that is the same in all format versions.
+    /// Calls the replica. The time limit is `timeout` plus the time that the bytes of the request
+    /// need on a slow link.
     async fn call<Q: Serialize, A: DeserializeOwned>(
         &self,
-        kind: RpcKind,
-        request: &Q,
-        timeout: Duration,
-    ) -> Result<A, RPCError<Types>> {
-        let version = self.network.formats.written();
-        self.call_in(version, kind, request, timeout).await
-    }
-
-    /// Calls the replica with a request encoded in `version`. The time limit is `timeout` plus the
-    /// time that the bytes of the request need on a slow link.
-    async fn call_in<Q: Serialize, A: DeserializeOwned>(
-        &self,
-        version: FormatVersion,
         kind: RpcKind,
         request: &Q,
         timeout: Duration,
@@ -136,7 +124,8 @@ impl RemoteReplica {
             to: self.target,
             body: request,
         };
-        let body = format::encode(version, &request).map_err(|error| NetworkError::new(&error))?;
+        let body = format::encode(formats.written(), &request);
+        let body = body.map_err(|error| NetworkError::new(&error))?;
         let timeout = timeout + transfer_time(body.len());
         let answer = transport.rpc(self.target, &self.node, kind, body, timeout);
         let answer = match tokio::time::timeout(timeout, answer)
@@ -166,18 +155,10 @@ impl RemoteReplica {
     /// Passes a request on to the leader.
     pub(in super::super) async fn relay<A: DeserializeOwned>(
         &self,
-        version: FormatVersion,
         request: &Relayed,
         timeout: Duration,
     ) -> Option<A> {
-        let kind = RpcKind::Lease;
-        let answer = match request {
-            Relayed::Lease(bare) if version < FormatVersion::RECORDS => {
-                self.call_in(version, kind, bare, timeout).await
-            }
-            _ => self.call_in(version, kind, request, timeout).await,
-        };
-        answer.ok().flatten()
+        self.call(RpcKind::Lease, request, timeout).await.ok()?
     }
 
     async fn append_in_time(
@@ -213,24 +194,18 @@ impl RemoteReplica {
         request: &AppendEntriesRequest<Types>,
         timeout: Duration,
     ) -> Result<AppendResult<Types>, RPCError<Types>> {
-        let (version, kind) = (self.network.formats.written(), RpcKind::Append);
         let mut message = messages::AppendEntriesRequest::from(request);
         if self.target.is_thin() {
             message.drop_records();
         }
         let followers = &self.network.followers;
-        let answer: messages::AppendEntriesResponse = if version < FormatVersion::RECORDS {
-            self.call_in(version, kind, &message, timeout).await?
-        } else {
-            let (answer, load) = self.call_in(version, kind, &message, timeout).await?;
-            followers.note_load(self.target, load);
-            if let (messages::AppendEntriesResponse::Success, Some(last)) =
-                (&answer, request.entries.last())
-            {
-                followers.note_progress(self.target, last.log_id.index);
-            }
-            answer
-        };
+        let (answer, load) = self.call(RpcKind::Append, &message, timeout).await?;
+        followers.note_load(self.target, load);
+        if let (messages::AppendEntriesResponse::Success, Some(last)) =
+            (&answer, request.entries.last())
+        {
+            followers.note_progress(self.target, last.log_id.index);
+        }
         let result = answer.answer_to(request);
         result.ok_or_else(|| Unreachable::new(&RpcRefusal::Malformed).into())
     }
@@ -315,11 +290,7 @@ impl RemoteReplica {
     }
 
     async fn send_part(&self, part: &SnapshotPart, timeout: Duration) -> PartResult {
-        let (version, kind) = (self.network.formats.written(), RpcKind::Snapshot);
-        if version < FormatVersion::RECORDS {
-            return self.call_in(version, kind, &part.chunk, timeout).await;
-        }
-        let answer = self.call_in(version, kind, part, timeout).await?;
+        let answer = self.call(RpcKind::Snapshot, part, timeout).await?;
         let last = part.chunk.meta.last_log_id().map_or(0, |last| last.index);
         self.network.followers.note_progress(self.target, last);
         Ok(answer)

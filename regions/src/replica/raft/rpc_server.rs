@@ -2,7 +2,6 @@
 //! everything before openraft sees it.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 
@@ -17,7 +16,7 @@ use super::super::doubts::Doubts;
 use super::super::formats::Formats;
 use super::super::transport::{RPC_BYTES_MAX, RpcKind};
 use super::followers::{DiskLoad, Followers};
-use super::incoming::{IncomingSnapshot, SnapshotChunk, SnapshotPart};
+use super::incoming::{IncomingSnapshot, SnapshotPart};
 use super::log::Log;
 use super::messages::{
     self, AppendEntriesResponse, SnapshotResponse, TransferLeaderError, TransferLeaderRequest,
@@ -65,7 +64,7 @@ pub(super) struct RpcAnswer<T> {
     pub(super) result: Result<T, RpcRefusal>,
 }
 
-/// A request that a follower passes on to the leader. Format 1 has only the bare lease request.
+/// A request that a follower passes on to the leader.
 #[derive(Serialize, Deserialize)]
 pub(in super::super) enum Relayed {
     Lease(Request),
@@ -73,41 +72,27 @@ pub(in super::super) enum Relayed {
 }
 
 /// Reasons why a call was refused.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub(in super::super) enum RpcRefusal {
     /// The call is for another group. The value is the group of the answering replica.
+    #[error("the replica belongs to the group {0}")]
     WrongGroup(RaftGroupId),
     /// The call is for another replica. The value is the id of the answering replica.
+    #[error("the replica at this address has the id {0}")]
     OtherReplica(RaftId),
     /// The call cannot be decoded, or its contents are not valid.
+    #[error("the call is not valid")]
     Malformed,
     /// A part of a snapshot is missing. The sender must start again.
+    #[error("a part of the snapshot is missing")]
     OutOfOrder,
     /// This replica has stopped, or its disk cannot take the call now.
+    #[error("the replica has stopped")]
     Stopped,
     /// The call has a format version with this number, which this replica does not know.
+    #[error("the replica does not know format version {0}; update it")]
     OtherVersion(u16),
 }
-
-impl fmt::Display for RpcRefusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::WrongGroup(group) => write!(f, "the replica belongs to the group {group}"),
-            Self::OtherReplica(id) => write!(f, "the replica at this address has the id {id}"),
-            Self::Malformed => f.write_str("the call is not valid"),
-            Self::OutOfOrder => f.write_str("a part of the snapshot is missing"),
-            Self::Stopped => f.write_str("the replica has stopped"),
-            Self::OtherVersion(number) => {
-                write!(
-                    f,
-                    "the replica does not know format version {number}; update it"
-                )
-            }
-        }
-    }
-}
-
-impl std::error::Error for RpcRefusal {}
 
 impl<E> From<RaftError<Types, E>> for RpcRefusal {
     fn from(_: RaftError<Types, E>) -> Self {
@@ -187,14 +172,16 @@ impl RpcServer {
         // does not know that version, use the newest version that it knows: the caller is then
         // newer, and can decode all older versions.
         let version = format::version(bytes).unwrap_or_else(|_| FormatVersion::newest());
+        if let Some(answer) = self.handle_format_1(version, kind, bytes).await {
+            return answer;
+        }
         match kind {
-            RpcKind::Append if version >= FormatVersion::RECORDS => {
+            RpcKind::Append => {
                 let answer = self.append(bytes).await;
                 self.encode(version, answer.map(|answer| (answer, self.load())))
             }
-            RpcKind::Append => self.encode(version, self.append(bytes).await),
             RpcKind::Vote | RpcKind::PreVote => self.encode(version, self.vote(kind, bytes).await),
-            RpcKind::Snapshot => self.encode(version, self.snapshot_part(version, bytes).await),
+            RpcKind::Snapshot => self.encode(version, self.snapshot_part(self.open(bytes)).await),
             RpcKind::TransferLeader => self.encode(version, self.take_over(bytes).await),
             RpcKind::Lease => self.encode::<()>(version, Err(RpcRefusal::Malformed)),
         }
@@ -206,10 +193,8 @@ impl RpcServer {
         bytes: &[u8],
     ) -> (FormatVersion, Result<Relayed, RpcRefusal>) {
         let version = format::version(bytes).unwrap_or_else(|_| FormatVersion::newest());
-        if version < FormatVersion::RECORDS {
-            return (version, self.open(bytes).map(Relayed::Lease));
-        }
-        (version, self.open(bytes))
+        let request = self.open_bare_request(version, bytes);
+        (version, request.unwrap_or_else(|| self.open(bytes)))
     }
 
     /// Encodes the answer to a call.
@@ -228,7 +213,10 @@ impl RpcServer {
         format::encode(version, &answer).unwrap_or_default()
     }
 
-    fn open<T: DeserializeOwned>(&self, bytes: &[u8]) -> Result<T, RpcRefusal> {
+    pub(in super::super) fn open<T: DeserializeOwned>(
+        &self,
+        bytes: &[u8],
+    ) -> Result<T, RpcRefusal> {
         if bytes.len() > RPC_BYTES_MAX {
             return Err(RpcRefusal::Malformed);
         }
@@ -295,7 +283,10 @@ impl RpcServer {
         Ok(answer.map_err(|_| RpcRefusal::Stopped)?.map_err(Into::into))
     }
 
-    async fn append(&self, bytes: &[u8]) -> Result<AppendEntriesResponse, RpcRefusal> {
+    pub(in super::super) async fn append(
+        &self,
+        bytes: &[u8],
+    ) -> Result<AppendEntriesResponse, RpcRefusal> {
         let request: messages::AppendEntriesRequest = self.open(bytes)?;
         let request = AppendEntriesRequest::<Types>::from(request);
         let first = request.entries.first().map(|entry| entry.log_id.index);
@@ -358,16 +349,11 @@ impl RpcServer {
             && request.prev_log_id.iter().chain(theirs).any(is_other)
     }
 
-    async fn snapshot_part(
+    pub(in super::super) async fn snapshot_part(
         &self,
-        version: FormatVersion,
-        bytes: &[u8],
+        part: Result<SnapshotPart, RpcRefusal>,
     ) -> Result<Option<SnapshotResponse>, RpcRefusal> {
-        let part: SnapshotPart = if version < FormatVersion::RECORDS {
-            self.open::<SnapshotChunk>(bytes)?.into()
-        } else {
-            self.open(bytes)?
-        };
+        let part = part?;
         let (vote, last) = (Vote::from(part.chunk.vote), part.chunk.meta.last_log_id());
         // Refuse a part from a former leader, so that it cannot abort the present leader's
         // transfer.

@@ -4,13 +4,12 @@
 
 use std::time::Duration;
 
-use crate::format::FormatVersion;
 use crate::lease::{ChangeDecision, ChangeReply, ChangeRequest};
 use crate::replica::error::ProposeError;
 use crate::replica::handle::Replica;
 use crate::replica::raft::{Batch, quietly};
 
-use super::proposals::{change_format, propose_error};
+use super::proposals::propose_error;
 
 impl Replica {
     /// Answers `request` as the region's leader.
@@ -33,14 +32,6 @@ impl Replica {
         // answer nothing until the region has begun a recovery.
         if !self.doubted_starts().is_empty() {
             return Err(ProposeError::Doubtful);
-        }
-        change_format(
-            &inner.raft,
-            inner.writer.formats(),
-            FormatVersion::automatic(),
-        );
-        if self.format_version() < FormatVersion::CHANGES {
-            return Err(ProposeError::OldFormat);
         }
         let batch = match self.read(|acceptor, it, now| it.decide_change(acceptor, now, request)) {
             ChangeDecision::Answer(reply) => return Ok(reply),

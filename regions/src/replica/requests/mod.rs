@@ -9,6 +9,6 @@ mod leases;
 mod proposals;
 mod records;
 
+pub(super) use proposals::ProposalQueue;
 pub use proposals::{ENTRY_BYTES_MAX, PROPOSALS_MAX};
-pub(super) use proposals::{ProposalQueue, change_format};
 pub(super) use records::RecordQueue;

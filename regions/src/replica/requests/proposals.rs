@@ -163,22 +163,24 @@ async fn submit_all(
         let (batch, left) = next_batch(gathered, &mut waiting);
         held_back = left;
         if !batch.is_empty() {
-            change_format(&raft, &formats, FormatVersion::automatic());
+            change_format(&raft, &formats);
             in_flight.spawn(erased(submit(raft.clone(), batch)));
         }
     }
 }
 
-/// Changes to the newest format version up to `goal` that the whole region knows, if this replica
-/// is the leader.
-pub(in crate::replica) fn change_format(raft: &Raft, formats: &Formats, goal: FormatVersion) {
+/// Changes to the newest format version that the whole region knows, if this replica leads.
+fn change_format(raft: &Raft, formats: &Formats) {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
     if metrics.state != ServerState::Leader {
         return;
     }
     let voters = metrics.membership_config.membership().voter_ids();
-    if let Some(version) = formats.change(goal, voters.filter(|id| *id != metrics.id)) {
+    if let Some(version) = formats.change(
+        FormatVersion::newest(),
+        voters.filter(|id| *id != metrics.id),
+    ) {
         tracing::info!(
             "all nodes of this region know format version {version}: the region writes it from now on, and a node with an older release cannot take part"
         );

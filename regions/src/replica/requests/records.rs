@@ -13,11 +13,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
-use crate::format::FormatVersion;
 use crate::lease::OPS_MAX;
-use crate::records::{
-    Record, RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead, format_proof,
-};
+use crate::records::{Record, RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp};
 use crate::replica::disk::{DiskRoom, Fullness};
 use crate::replica::error::ProposeError;
 use crate::replica::handle::Replica;
@@ -25,7 +22,7 @@ use crate::replica::raft::rpc_server::RpcServer;
 use crate::replica::raft::{Batch, Raft, quietly};
 use quorate_protocol::controller::StopCause;
 
-use super::proposals::{ENTRY_BYTES_MAX, PROPOSALS_MAX, change_format, propose_error};
+use super::proposals::{ENTRY_BYTES_MAX, PROPOSALS_MAX, propose_error};
 
 /// The largest encoded request. A request above [`ENTRY_BYTES_MAX`] gets a log entry of its own.
 const REQUEST_BYTES_MAX: usize = 2 * ENTRY_BYTES_MAX;
@@ -68,10 +65,6 @@ impl Replica {
         if !self.doubted_starts().is_empty() {
             return Err(ProposeError::Doubtful);
         }
-        change_format(&inner.raft, inner.writer.formats(), wanted_format(&request));
-        if self.format_version() < request.format() {
-            return Err(ProposeError::OldFormat);
-        }
         if request.ops.len() > OPS_MAX {
             return Err(ProposeError::TooMany(request.ops.len()));
         }
@@ -104,40 +97,11 @@ impl Replica {
         self.inner.writer.records().room()
     }
 
-    /// Returns whether this replica is sure that it lacks the proof of `format`: the empty shard
-    /// that a region stores once all regions write that format (K18).
-    pub(super) async fn lacks_format_proof(&self, format: FormatVersion) -> bool {
-        let Some(binding) = self.read(|acceptor, _, _| acceptor.binding()) else {
-            return true;
-        };
-        let ops = vec![RecordOp::Read(
-            format_proof(format),
-            None,
-            ShardRead::Summary,
-        )];
-        let answer = self.read_records(RecordRequest { binding, ops }).await;
-        let replies = answer.ok().and_then(|it| it.replies.ok());
-        matches!(replies.as_deref(), Some([RecordReply::Summary(it)]) if it.fence.is_none())
-    }
-
     async fn read_records(&self, request: RecordRequest) -> RecordResult {
         let permit = Arc::clone(&self.inner.records.reads).acquire_owned().await;
         let answer = self.inner.state.read_records(request, permit).await;
         answer.map_err(|error| ProposeError::Stopped(StopCause::Disk(error.to_string().into())))
     }
-}
-
-/// Returns the format version to which the region should change for this request. The region
-/// changes to format 6 only when a node needs that format, as for a durable call. The node shows
-/// this by reading the format's *proof*: the empty shard that says that all regions write the
-/// format.
-fn wanted_format(request: &RecordRequest) -> FormatVersion {
-    let (calls, automatic) = (FormatVersion::CALLS, FormatVersion::automatic());
-    let asks = |op: &RecordOp| matches!(op, RecordOp::Read(it, None, ShardRead::Summary) if *it == format_proof(calls));
-    if request.ops.iter().any(asks) {
-        return calls.max(automatic);
-    }
-    automatic
 }
 
 /// Returns whether the operation saves data. An empty record does not count, because it stands for

@@ -85,8 +85,8 @@ impl<A: Actor> KeyedActors<A> {
     /// While the key's shard moves, this tries again for up to 30 s. If the spec has its own
     /// [`store`](quorate::ChildSpec::store), the state in that store is not deleted.
     ///
-    /// The actor's tables are deleted too. Its [durable messages](quorate::durable::Saving::send) are still
-    /// delivered, and a [`KeyCursor`] lists the key until then.
+    /// The actor's tables are deleted too. Its [durable messages](quorate::durable::Saving::send)
+    /// are still delivered, and a [`KeyCursor`] lists the key until then.
     ///
     /// # Errors
     ///

@@ -14,7 +14,7 @@ use crate::config::StoreName;
 use crate::format;
 use crate::hosting::{ShownEntries, TablePosition, UnsentAnswer, UnsentRequest};
 use crate::id::{ResourceId, shard_of};
-use crate::persistence::{IndexRange, IndexedPage, KeyPage, MoveOrder, ShardStorage, ViewedRecord};
+use crate::persistence::{IndexRange, IndexedPage, KeyPage, MoveOrder, ShardStorage};
 use crate::records::{Record, ShardUsage};
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::keyed::too_long;
@@ -73,13 +73,7 @@ impl NamedRecords {
             return Ok(None);
         }
         let holder = &self.holders[shard_of(key)];
-        match read(|timeout| holder.shown_record(key.to_owned()).timeout(timeout)).await {
-            Err(ReadError::OldRelease) => {}
-            shown => return shown,
-        }
-        let viewed: Option<ViewedRecord> =
-            read(|timeout| holder.viewed_record(key.to_owned()).timeout(timeout)).await?;
-        Ok(viewed.map(|it| ShownRecord::new(it, None)))
+        read(|timeout| holder.shown_record(key.to_owned()).timeout(timeout)).await
     }
 
     /// Returns the record from the nearest copy of the store. Asks the holder instead if that copy
@@ -102,10 +96,7 @@ impl NamedRecords {
         range: &IndexRange,
     ) -> Result<Option<IndexedPage>, ReadError> {
         let holder = &self.holders[shard];
-        match read(|timeout| holder.index_page(range.clone()).timeout(timeout)).await {
-            Err(ReadError::OldRelease) => Ok((!range.needs_complete).then(IndexedPage::default)),
-            page => page,
-        }
+        read(|timeout| holder.index_page(range.clone()).timeout(timeout)).await
     }
 
     pub(crate) async fn forget(&self, key: &str) -> Result<(), ForgetError> {
@@ -223,7 +214,7 @@ impl NamedRecords {
         Ok(KeyPage { keys, next })
     }
 
-    /// Asks each holder once. A holder that is silent, fails or has an older release gives `None`.
+    /// Asks each holder once. A holder that is silent or fails gives `None`.
     pub(super) async fn storage(&self, timeout: Duration) -> Vec<Option<ShardStorage>> {
         let ask = |holder: ActorRef<Shard>| async move {
             decode(holder.storage().timeout(timeout).await).ok()

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 use futures_util::future::BoxFuture;
 use quorate::host::{DurableAttempt, MarkHolder, MarkQuery, Released};
 use quorate::host::{RefName, Throttle};
-use quorate::{Actor, ActorRef, CallError, ChildSpec, Context, System};
+use quorate::{Actor, ActorRef, ChildSpec, Context, System};
 
 use super::KeyedName;
 use crate::config::Config;
@@ -108,8 +108,6 @@ impl MarkHolder for ShardHolders {
                 .await
             {
                 Ok(Ok(released)) => released,
-                // The holder has an earlier release of Quorate.
-                Err(CallError::UnknownMessage { .. }) => Released::AskReceiver,
                 Ok(Err(Refused::Moving | Refused::InDoubt)) | Err(_) => Released::Later,
                 Ok(Err(_)) => Released::Refused,
             }

@@ -169,15 +169,10 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
     pub async fn stop(&self, id: &str) -> Result<(), StopChildError> {
         let name = self.registered().map_err(StopChildError::InDoubt)?;
         let (shard, shape) = (name.shard(id), StoredState::shape_of::<T>());
-        let stop = |timeout| async move {
-            let stop = shard.stop_child_with_shape(id.to_owned(), shape);
-            match stop.timeout(timeout).await {
-                // The holder runs the first release of Quorate, which lacks that message.
-                Err(CallError::UnknownMessage { .. }) => {
-                    shard.stop_child(id.to_owned()).timeout(timeout).await
-                }
-                answer => answer,
-            }
+        let stop = |timeout| {
+            shard
+                .stop_child_with_shape(id.to_owned(), shape)
+                .timeout(timeout)
         };
         let (stopped, was_in_doubt) = ask(stop).await;
         if let (Err(CallError::Denied(why)), false) = (&stopped, was_in_doubt) {
@@ -277,34 +272,25 @@ pub struct ClusterChild {
 }
 
 /// Reasons why a [`ClusterSupervisor`] did not start a child.
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum StartChildError<A: Actor> {
     /// A child already has this id, possibly with other arguments. An earlier attempt of this call
     /// may have started it while its shard moved.
+    #[error("there is a child with this id")]
     AlreadyStarted(ActorRef<A>),
     /// The child did not start, for this reason. The list is unchanged. It contains this id only if
     /// an earlier child has the id, and its
     /// [arguments have an unknown type](crate::ClusterBuilder::arguments_from).
+    #[error("the child did not start: {}", PrivateText(.0))]
     Failed(String),
     /// The list of children was not saved. The child is not in the list.
+    #[error("the child did not start: {0}")]
     NotSaved(SaveError),
     /// It is unknown whether the child is in the list and starts. Start it again:
     /// [`AlreadyStarted`](Self::AlreadyStarted) then means that it is in the list.
+    #[error("nobody knows whether the child starts; start it again to find out: {0}")]
     InDoubt(CallError),
-}
-
-impl<A: Actor> fmt::Display for StartChildError<A> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::AlreadyStarted(_) => f.write_str("there is a child with this id"),
-            Self::Failed(why) => write!(f, "the child did not start: {}", PrivateText(why)),
-            Self::NotSaved(error) => write!(f, "the child did not start: {error}"),
-            Self::InDoubt(error) => write!(
-                f,
-                "nobody knows whether the child starts; start it again to find out: {error}"
-            ),
-        }
-    }
 }
 
 impl<A: Actor> fmt::Debug for StartChildError<A> {
@@ -313,33 +299,19 @@ impl<A: Actor> fmt::Debug for StartChildError<A> {
     }
 }
 
-impl<A: Actor> std::error::Error for StartChildError<A> {}
-
 /// Reasons why a [`ClusterSupervisor`] did not stop a child.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum StopChildError {
     /// There is no child with this id, or another call has stopped it.
+    #[error("there is no child with this id")]
     NotFound,
     /// It is unknown whether the child was stopped. Try again: [`NotFound`](Self::NotFound) then
     /// means that it was stopped.
+    #[error("nobody knows whether the child was stopped; stop it again to find out: {0}")]
     InDoubt(CallError),
     /// The credential of this client does not allow the request, for this reason. Nothing has
     /// changed.
+    #[error("the child was not stopped: {0}")]
     Denied(String),
 }
-
-impl fmt::Display for StopChildError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotFound => f.write_str("there is no child with this id"),
-            Self::Denied(why) => write!(f, "the child was not stopped: {why}"),
-            Self::InDoubt(error) => write!(
-                f,
-                "nobody knows whether the child was stopped; stop it again to find out: {error}"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for StopChildError {}

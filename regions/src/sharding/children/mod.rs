@@ -44,7 +44,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use quorate::ExitReason;
-use quorate::host::{LAST_WRITE_FAILED, MarkQuery, Mutex, SharedLog, StoreSlot, erased};
+use quorate::host::{MarkQuery, Mutex, SharedLog, StoreSlot, erased};
 use quorate::prelude::*;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
@@ -201,12 +201,11 @@ impl ShardChildren {
                 Ok(Err(error)) => Err(ExitReason::error(error.clone())),
                 Err(why) => Err(ExitReason::error(why)),
             };
+            let is_unsaved = matches!(&started, Ok(Ok(it)) if it.has_unsaved_end());
             let is_moving =
                 self.actors.is_closed().await || started.is_ok_and(|it| interrupted(&it));
             let reason = match (ended, restart) {
-                (Ok(Some(ExitReason::Error(why))), Restart::Temporary)
-                    if why.starts_with(LAST_WRITE_FAILED) =>
-                {
+                (Ok(Some(_)), Restart::Temporary) if is_unsaved => {
                     self.lock_and_remove(&id, Removal::KeepState).await;
                     return;
                 }
@@ -321,7 +320,7 @@ impl ShardChildren {
         started.await.unwrap_or(Err(Refused::NotFound))
     }
 
-    async fn stop(self: Arc<Self>, id: &str, arguments: Option<u64>) -> Result<(), Refused> {
+    async fn stop(self: Arc<Self>, id: &str, arguments: u64) -> Result<(), Refused> {
         if id.len() > KEY_BYTES_MAX {
             return Err(Refused::NotFound);
         }
@@ -337,10 +336,11 @@ impl ShardChildren {
         }
         drop(lock);
         let saved = self.children.lock().get(id).map(|child| child.shape);
-        let is_known = |it| Some(it) == saved || self.data().readable.arguments.contains(&it);
-        let removal = if arguments.is_none_or(is_known) && !self.has_unknown_arguments(id) {
+        let is_known =
+            Some(arguments) == saved || self.data().readable.arguments.contains(&arguments);
+        let removal = if is_known && !self.has_unknown_arguments(id) {
             Removal::WithState
-        } else if self.data().move_if_unreadable(id, arguments).await {
+        } else if self.data().move_if_unreadable(id, Some(arguments)).await {
             return Err(Refused::Moving);
         } else {
             Removal::KeepState
@@ -418,11 +418,7 @@ impl HeldShard for ShardChildren {
         Box::pin(async move { self.start(id, arguments).await })
     }
 
-    fn stop_child(
-        self: Arc<Self>,
-        id: String,
-        arguments: Option<u64>,
-    ) -> Task<Result<(), Refused>> {
+    fn stop_child(self: Arc<Self>, id: String, arguments: u64) -> Task<Result<(), Refused>> {
         Box::pin(async move { self.stop(&id, arguments).await })
     }
 

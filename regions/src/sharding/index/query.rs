@@ -54,16 +54,23 @@ pub struct IndexRow<K, V> {
 }
 
 /// Reasons why an index was not read. Nothing has changed.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum IndexError {
     /// Rows may be missing. The index is being filled, or its function fails for some state, or a
     /// node runs a program without this version of it. `quorate status` reports the first two
     /// causes.
+    #[error(
+        "the index is not complete; `quorate status` tells whether it is being filled or fails \
+                 for a state; otherwise check that each node which runs these actors registers this \
+                 version of the index"
+    )]
     Incomplete,
     /// The range has more than 65,536 rows. Read it in pages.
+    #[error("the range has more than {ROWS_MAX} rows; read it by `limit` and `after`")]
     TooManyRows,
     /// A shard did not answer, for this reason.
+    #[error("the index was not read: {0}")]
     Unavailable(ReadError),
 }
 
@@ -232,22 +239,6 @@ impl UntypedQuery {
         })
     }
 }
-
-impl fmt::Display for IndexError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Incomplete => f.write_str(
-                "the index is not complete; `quorate status` tells whether it is being filled or fails \
-                 for a state; otherwise check that each node which runs these actors registers this \
-                 version of the index",
-            ),
-            Self::TooManyRows => write!(f, "the range has more than {ROWS_MAX} rows; read it by `limit` and `after`"),
-            Self::Unavailable(error) => write!(f, "the index was not read: {error}"),
-        }
-    }
-}
-
-impl std::error::Error for IndexError {}
 
 impl<K, V> fmt::Debug for IndexQuery<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,12 +1,11 @@
-//! The answers of a shard. Nodes of all releases exchange them, so their fields and variants must
+//! The answers of a shard. Nodes of two releases exchange them, so their fields and variants must
 //! stay as they are.
 
 use quorate::durable::SaveError;
 use quorate::host::{ActorAddress, KeyAnswer};
 use quorate::{CallError, ExitReason, message};
 
-/// The form in which all releases send [`Refused::NotFound`] as an [`Opened`].
-const NOT_FOUND: &str = "there is no child with this id";
+use crate::upgrade::{self, NO_SUCH_CHILD};
 
 /// The place where an actor runs.
 #[message]
@@ -52,7 +51,7 @@ pub(crate) enum Refused {
 impl Opened {
     /// Returns whether this was made from [`Refused::NotFound`].
     pub(crate) fn is_not_found(&self) -> bool {
-        matches!(self, Self::Failed(why) if why == NOT_FOUND)
+        matches!(self, Self::Failed(why) if upgrade::says_no_such_child(why))
     }
 }
 
@@ -75,7 +74,7 @@ impl Refused {
             Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
             Self::NotSaved(error) => error.to_string(),
             Self::AlreadyStarted => "there is a child with this id".to_owned(),
-            Self::NotFound => NOT_FOUND.to_owned(),
+            Self::NotFound => NO_SUCH_CHILD.to_owned(),
             Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
         }
     }

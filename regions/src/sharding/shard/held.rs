@@ -84,11 +84,7 @@ pub(crate) trait HeldShard: RestoreTarget + 'static {
     /// program. The child's state is deleted only if this node can decode both that shape and the
     /// shape of the child's saved arguments. Otherwise the state stays, for a start with new
     /// arguments.
-    fn stop_child(
-        self: Arc<Self>,
-        id: String,
-        arguments: Option<u64>,
-    ) -> Task<Result<(), Refused>> {
+    fn stop_child(self: Arc<Self>, id: String, arguments: u64) -> Task<Result<(), Refused>> {
         let _ = (id, arguments);
         no_supervisor()
     }

@@ -118,13 +118,6 @@ impl HostedActors {
             config,
             host,
         } = added;
-        if host.needs_store()
-            && let Some(stores) = self.stores.upgrade()
-        {
-            // The result is not needed here. The first call starts the check of the regions' data
-            // format, so that the answer is known before the first save.
-            stores.regions.has_pages(&resource);
-        }
         let is_filed = has_place || !file.has_default_home(name);
         let facts = SingletonFacts {
             filed_homes: is_filed.then(|| config.home.clone()),
@@ -135,6 +128,7 @@ impl HostedActors {
             overrun: config.overrun,
             can_host: host.can_host(),
             needs_store: host.needs_store(),
+            is_gated: host.needs_store(),
             is_shard: host.is_shard(),
             readable: host.readable_shapes(),
         };
@@ -184,12 +178,7 @@ impl HostedActors {
                         problems,
                         journal.clone(),
                     );
-                    Arc::new(SingletonRows::new(
-                        rows,
-                        epoch,
-                        Arc::clone(&cell),
-                        host.needs_store(),
-                    )) as _
+                    Arc::new(SingletonRows::new(rows, epoch, Arc::clone(&cell))) as _
                 });
                 let form = if host.is_shard() {
                     &Marker::HOLD_FORM

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures_util::future::{OptionFuture, join};
 use quorate::CallError;
 use quorate::host::{ActorAddress, erased};
 use tokio::sync::mpsc;
@@ -71,7 +70,7 @@ impl NodeCalls {
     }
 
     /// Returns each voting region, with the reason if that region and this node have rejected each
-    /// other's certificates within `age_max`.
+    /// other's certificates or releases within `age_max`.
     pub(super) fn rejections(&self, age_max: Duration) -> Vec<(RegionName, Option<String>)> {
         let list = self.remotes.regions().borrow().clone();
         let rejection = |region| self.remotes.get(region)?.rejection(age_max);
@@ -124,19 +123,15 @@ impl NodeCalls {
             | Notice::Released { cause, .. }
             | Notice::Passed { cause }) = notice;
             let cause = cause.label().to_owned();
-            // `addressed` and `passed` do not exist in earlier releases. They are sent as calls and
-            // not as casts, because an old node's refusal of a call is not logged.
             match notice {
                 Notice::Started { at, node, .. } => {
                     let (at, node) = (at.to_string(), node.to_string());
-                    let address =
-                        actor.map(|it| endpoint.addressed(name.clone(), epoch.0, it).into_future());
-                    // `join` polls the address first, so the address is sent ahead of the notice.
-                    let notice =
-                        async { drop(endpoint.located(name, epoch.0, at, node, cause).cast()) };
-                    drop(join(OptionFuture::from(address), notice).await);
+                    if let Some(actor) = actor {
+                        drop(endpoint.addressed(name.clone(), epoch.0, actor).cast());
+                    }
+                    drop(endpoint.located(name, epoch.0, at, node, cause).cast());
                 }
-                Notice::Passed { .. } => drop(endpoint.passed(name, epoch.0, cause).await),
+                Notice::Passed { .. } => drop(endpoint.passed(name, epoch.0, cause).cast()),
                 Notice::Released {
                     has_target: true, ..
                 } => drop(endpoint.yield_to_others(name, epoch.0, cause).cast()),
@@ -234,13 +229,7 @@ impl Searcher {
             endpoint.can_run(name.clone()).timeout(ASK_TIMEOUT),
             endpoint.readable_shapes(name).timeout(ASK_TIMEOUT)
         );
-        match (can_run, readable) {
-            (Ok(true), Ok(readable)) => Some(readable),
-            (Ok(true), Err(CallError::UnknownMessage { .. })) => {
-                Some(search.shapes_of_first_release())
-            }
-            _ => None,
-        }
+        readable.ok().filter(|_| can_run == Ok(true))
     }
 }
 

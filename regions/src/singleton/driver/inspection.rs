@@ -15,7 +15,7 @@ use crate::hosting::StartNotes;
 use crate::id::RegionName;
 use crate::journal::NodeJournal;
 use crate::lease::{RegionSet, Time, Timing};
-use crate::persistence::QuorumStore;
+use crate::persistence::{Gate, QuorumStore};
 use crate::replica::Replica;
 use crate::report::{
     ClusterView, Lateness, Status, Trust, UnregisteredNames, absent_revocations, catching_up,
@@ -38,6 +38,7 @@ pub(crate) struct NodeWatches {
     pub(crate) retired: Vec<String>,
     pub(crate) names: Vec<NamedRecords>,
     pub(crate) records: QuorumStore,
+    pub(crate) gates: Vec<Arc<Gate>>,
     pub(crate) starts: Arc<StartNotes>,
     pub(crate) clock: ClusterTime,
     pub(crate) journal: Option<Arc<NodeJournal>>,
@@ -175,6 +176,7 @@ impl Inspection {
         {
             tracing::warn!("this node needs room: {warning}");
         }
+        problems.extend(self.node.gates.iter().find_map(|it| it.problem()));
         let replica = self.node.disk.replica.borrow().clone();
         problems.extend(replica.and_then(|it| it.missing_spare()).map(str::to_owned));
         if self.lateness.is_starved(now) {

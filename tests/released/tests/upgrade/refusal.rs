@@ -26,7 +26,7 @@ async fn new_nodes_with_empty_disks_form_no_second_cluster_beside_old_ones() {
         let [_, emptied @ ..] = &mut nodes;
         emptied.iter_mut().for_each(|it| it.start(&new));
         for (node, number) in emptied.iter_mut().zip(1..) {
-            node.logs("still waiting").await;
+            node.logs("to join its cluster").await;
             assert!(!node.has_worked(), "n{number} has found a cluster");
             let is_new_group = regions == ONE_REGION && group(number).is_ok_and(|it| it != formed);
             assert!(!is_new_group, "n{number} has formed the region again");

@@ -1,7 +1,7 @@
 //! Cases of OTP's `gen_server_SUITE` under their own names, and the rules R38 to R42 of a server.
 //!
-//! The rules are in `docs/internals/supervision-rules.md`. `stop8`, `stop9`, `cast_fast` and `call_remote*`
-//! run between two systems over a socket, all others in virtual time.
+//! The rules are in `docs/internals/supervision-rules.md`. `stop8`, `stop9`, `cast_fast` and
+//! `call_remote*` run between two systems over a socket, all others in virtual time.
 //!
 //! Cases that do not apply:
 //!

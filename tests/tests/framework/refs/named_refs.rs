@@ -1,15 +1,9 @@
 //! Refs with a name in messages: what their receiver can do, and what an older node gets.
 
-use quorate::__private::decode;
-use quorate::host::{ActorAddress, Body, NodeFinder, RefName};
+use quorate::host::{ActorAddress, RefName};
 use quorate::prelude::*;
-use quorate::remote::frame::{Frame, Kind};
-use quorate::remote::handshake::Hello;
 use quorate::remote::{ConnectOptions, Listener};
 use quorate::sending::Redirector;
-use tokio::net::TcpListener;
-
-use crate::wire::hostile::raw_peer::RawPeer;
 
 const KEEPER: Name<Keeper> = Name::new("keeper");
 
@@ -144,50 +138,4 @@ async fn a_node_that_does_not_follow_a_name_uses_the_address_and_passes_the_name
     own.set(&cart(&nodes.near).await, 1);
     assert_eq!(nodes.send(&own.actor()).await.add(1).await, Ok(1));
     assert_eq!(nodes.keeper.kept().await, Ok(Some(own.actor())));
-}
-
-#[tokio::test]
-async fn an_older_node_gets_addresses_also_in_messages_from_before_the_handshake() {
-    let (new, old) = (System::new("new"), System::new("old"));
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let addr = listener.local_addr().unwrap();
-    let find = move |_| async move { Some((vec![addr], ConnectOptions::default())) };
-    new.find_nodes_by(NodeFinder::new(find));
-    let cart = cart(&new).await;
-    let keeper = ActorAddress::of(&old.spawn(Keeper::spec()).await.unwrap());
-    let keeper: ActorRef<Keeper> = keeper.unwrap().into_ref(&new).unwrap();
-    // The second message is too long for a batch.
-    let lengths = [0, 100_000];
-    let send = || {
-        lengths.map(|length| {
-            let address = ActorAddress::with_name(&cart).unwrap();
-            keeper.note(address, "x".repeat(length)).cast().unwrap();
-            keeper
-                .keep(cart.clone(), "x".repeat(length))
-                .cast()
-                .unwrap();
-        })
-    };
-    send();
-
-    let mut peer = RawPeer::new(listener.accept().await.unwrap().0);
-    let body = Hello::new("", "", "old", old.node().incarnation).to_bytes();
-    let (kind, body) = (Kind::HelloAck, body.into());
-    peer.send(&Frame::Hello { kind, body }).await;
-    for length in lengths.map(|it| [it; 2]).concat().repeat(2) {
-        let archive = loop {
-            // The target 0 gets the schemas.
-            if let Frame::Request { head, archive } = peer.receive().await.expect("a frame")
-                && head.target != 0
-            {
-                break Body::new(archive);
-            }
-        };
-        let (address, padding): (ActorAddress, String) = decode(&archive).unwrap();
-        assert_eq!(
-            (Some(address), padding.len()),
-            (ActorAddress::of(&cart), length)
-        );
-        send();
-    }
 }

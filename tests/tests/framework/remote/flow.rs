@@ -11,7 +11,7 @@ use quorate::testing::wait_for;
 use tests::PATIENCE;
 use tokio::sync::Semaphore;
 
-use self::nodes::{Client, Desk, Link, NEIGHBOUR, NEW, RELEASED, Server, Work};
+use self::nodes::{Client, Desk, Link, NEIGHBOUR, Server, Work};
 
 const MIB: usize = 1 << 20;
 
@@ -180,7 +180,7 @@ async fn senders_that_wait_for_room_follow_an_actor_that_moves() {
 #[tokio::test]
 async fn a_sender_fills_a_long_link_before_any_answer_and_then_waits_for_credit() {
     let server = Server::start().await;
-    let (link, client) = Link::open(&server, [NEW, NEW]).await;
+    let (link, client) = Link::open(&server).await;
     link.back.hold(true);
     server.work.allow(100);
     let text = "x".repeat(MIB);
@@ -196,42 +196,6 @@ async fn a_sender_fills_a_long_link_before_any_answer_and_then_waits_for_credit(
     wait_for(ready).await;
     client.desk.note(32).cast().unwrap();
     server.work.expect(33).await;
-}
-
-#[tokio::test]
-async fn the_messages_of_a_sender_without_flow_control_wait_within_a_bound() {
-    // The second sender announces flow control, and ignores its credit.
-    for (hello, mebibytes) in [(RELEASED, 32), (NEW, 128)] {
-        let server = Server::start().await;
-        let (_link, client) = Link::open(&server, [hello, RELEASED]).await;
-        let text = "x".repeat(4 * MIB);
-        (0..5).for_each(|number| client.desk.note(number).cast().unwrap());
-        client.round_trip().await;
-        let kept = 5 + mebibytes / 4;
-        for number in 5..kept + 2 {
-            wait_for(client.peer.ready()).await;
-            client.desk.file(number, text.clone()).cast().unwrap();
-        }
-        client.round_trip().await;
-        server.work.allow(100);
-        client.desk.ping().timeout(PATIENCE).await.unwrap();
-        server.work.expect(kept).await;
-    }
-}
-
-#[tokio::test]
-async fn a_receiver_without_flow_control_owes_no_credit() {
-    let server = Server::start().await;
-    let (link, client) = Link::open(&server, [RELEASED, RELEASED]).await;
-    let answers = link.back.bytes();
-    server.work.allow(10);
-    let text = "x".repeat(4 * MIB);
-    for number in 0..10 {
-        wait_for(client.peer.ready()).await;
-        client.desk.file(number, text.clone()).cast().unwrap();
-    }
-    server.work.expect(10).await;
-    assert_eq!(link.back.bytes(), answers);
 }
 
 /// Takes notes like a desk, and notes the end of a monitored actor as the next number.

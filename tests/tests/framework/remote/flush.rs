@@ -13,7 +13,7 @@ use tests::test_process::run_alone;
 use tokio::sync::oneshot;
 use tracing::Level;
 
-use crate::remote::flow::nodes::{Client, Desk, Link, NEW, Server, Work};
+use crate::remote::flow::nodes::{Client, Desk, Link, Server, Work};
 use crate::wire::hostile::raw_peer::RawPeer;
 
 /// Runs a program on a runtime that ends with it, as that of a process does.
@@ -109,7 +109,7 @@ async fn a_shutdown_reports_the_messages_that_a_peer_does_not_take() {
     }
     let (log, _guard) = LogCapture::install(Level::WARN);
     let server = Server::start().await;
-    let (link, client) = Link::open(&server, [NEW, NEW]).await;
+    let (link, client) = Link::open(&server).await;
     link.forth.hold(true);
     client.desk.note(0).cast().unwrap();
     wait_for(client.system.shutdown()).await.unwrap();

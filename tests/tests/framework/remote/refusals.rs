@@ -9,7 +9,7 @@ use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tracing::Level;
 
-use crate::remote::flow::nodes::{Link, NEW, RELEASED, Server};
+use crate::remote::flow::nodes::{Link, Server};
 
 const CASTS: u32 = 20_000;
 
@@ -30,30 +30,27 @@ async fn a_flood_of_refused_casts_gets_few_answers_that_count_them_all() {
         return;
     }
     let (log, _guard) = LogCapture::install(Level::WARN);
-    for features in [NEW, RELEASED] {
-        let server = Server::start().await;
-        let (link, client) = Link::open(&server, [features; 2]).await;
-        let other = Name::<OtherDesk>::new("neighbour");
-        let other = client.peer.lookup(other).await.unwrap();
-        assert!(server.system.terminate(&server.desk).await);
-        let floods: [&dyn Fn() -> bool; 3] = [
-            &|| client.desk.note(0).cast().is_ok(),
-            &|| other.note(0.0).cast().is_ok(),
-            &|| other.unknown().cast().is_ok(),
-        ];
-        assert!((0..10).all(|_| floods[0]()));
-        client.round_trip().await;
-        let lines = log.take();
-        assert!(lines[0].contains("casts=10"), "{lines:?}");
+    let server = Server::start().await;
+    let (link, client) = Link::open(&server).await;
+    let other = Name::<OtherDesk>::new("neighbour");
+    let other = client.peer.lookup(other).await.unwrap();
+    assert!(server.system.terminate(&server.desk).await);
+    let floods: [&dyn Fn() -> bool; 3] = [
+        &|| client.desk.note(0).cast().is_ok(),
+        &|| other.note(0.0).cast().is_ok(),
+        &|| other.unknown().cast().is_ok(),
+    ];
+    assert!((0..10).all(|_| floods[0]()));
+    client.round_trip().await;
+    let lines = log.take();
+    assert!(lines[0].contains("casts=10"), "{lines:?}");
 
-        for cast in floods {
-            assert!((0..CASTS).all(|_| cast()));
-            client.round_trip().await;
-        }
-        let (casts, answers) = (link.forth.bytes(), link.back.bytes());
-        assert!(answers < casts / 20, "{answers} bytes for {casts}");
-        log.take();
+    for cast in floods {
+        assert!((0..CASTS).all(|_| cast()));
+        client.round_trip().await;
     }
+    let (casts, answers) = (link.forth.bytes(), link.back.bytes());
+    assert!(answers < casts / 20, "{answers} bytes for {casts}");
 }
 
 #[test]

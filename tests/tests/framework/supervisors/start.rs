@@ -1,7 +1,7 @@
 //! Starts of supervisors, under the names of OTP's `supervisor_SUITE`.
 //!
-//! The rules R1 to R42 are in `docs/internals/supervision-rules.md`. The management of children at run time
-//! is in `children.rs`, and stops are in `stop.rs`.
+//! The rules R1 to R42 are in `docs/internals/supervision-rules.md`. The management of children at
+//! run time is in `children.rs`, and stops are in `stop.rs`.
 //!
 //! | Case | Difference |
 //! |-|-|

@@ -22,6 +22,28 @@ fn two_nodes_of_one_cluster_agree_on_a_version() {
     );
 }
 
+/// Any other code would make a node take the other for a stranger, which formation does not count.
+#[test]
+fn w40_only_the_previous_release_is_accepted_and_older_ones_are_refused_with_code_2() {
+    let ours = hello("shop", "a");
+    let judge = |features: u8| {
+        let mut body = Hello {
+            version_min: 2,
+            version_max: 2,
+            ..hello("shop", "b")
+        }
+        .to_bytes();
+        body[20] = features;
+        handshake::judge(&ours, &Hello::from_bytes(&body).unwrap())
+    };
+    assert_eq!(judge(0b1111), Ok(2));
+    assert_eq!(handshake::ack(&ours, 2)[20], 0b1111);
+    for features in 0..0b1111 {
+        let refusal = handshake::refusal(&ours, &judge(features).unwrap_err());
+        assert_eq!(refusal[8..12], 2_u32.to_le_bytes());
+    }
+}
+
 #[test]
 fn each_refusal_reaches_the_other_end_with_its_reason() {
     let ours = hello("shop", "a");
@@ -32,7 +54,7 @@ fn each_refusal_reaches_the_other_end_with_its_reason() {
                 version_max: 0,
                 ..hello("shop", "b")
             },
-            "update the older one",
+            "stop all nodes",
         ),
         (hello("bank", "b"), "cluster `bank`"),
         (

@@ -88,8 +88,8 @@ fn w46_a_damaged_series_is_an_error_after_its_whole_casts() {
     }
 }
 
-/// Returns the number of frames in which a peer with these features gets 100 casts.
-async fn frames_for(features: u8) -> usize {
+#[tokio::test]
+async fn w46_casts_of_one_method_share_a_frame() {
     let listener = TcpListener::bind(LOOPBACK).await.expect("loopback");
     let address = listener.local_addr().expect("it is bound");
     let casts = async {
@@ -104,8 +104,7 @@ async fn frames_for(features: u8) -> usize {
         let mut peer = RawPeer::new(listener.accept().await.expect("near connects").0);
         peer.receive().await.expect("a hello");
         let hello = Hello::new("shop", "app", "far", 1);
-        let mut ack = handshake::ack(&hello, handshake::VERSION_MAX);
-        ack[20] = features;
+        let ack = handshake::ack(&hello, handshake::VERSION_MAX);
         let (kind, body) = (Kind::HelloAck, ack.into());
         peer.send(&Frame::Hello { kind, body }).await;
         let lookup = loop {
@@ -131,15 +130,8 @@ async fn frames_for(features: u8) -> usize {
         frames += usize::from(header.kind == Kind::Request);
         rest = &rest[header.frame_bytes()..];
     }
-    // The first request has the schemas.
-    frames - 1
-}
-
-#[tokio::test]
-async fn w46_only_a_peer_that_reads_series_gets_one() {
-    assert_eq!(frames_for(0).await, 100);
-    assert_eq!(frames_for(1).await, 100);
-    assert_eq!(frames_for(3).await, 2);
+    // The schemas, the first cast, and the series of the other 99.
+    assert_eq!(frames, 3);
 }
 
 #[tokio::test]

@@ -5,12 +5,10 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use quorate_protocol::formation::FormedGroup;
-use quorate_protocol::id::{NodeName, RaftId, RegionName};
-use quorate_protocol::lease::{ConfigBallot, Outcome, Reply, Request, RequestKind, members_digest};
+use quorate_protocol::id::{NodeName, RaftId};
+use quorate_protocol::lease::{Outcome, Reply, Request, RequestKind, members_digest};
 use quorate_regions::operating::Role;
-use quorate_regions::replica::{Admission, ProposeError, RaftGroupError, RaftTiming, Replica};
-
-use tests::three_regions::until;
+use quorate_regions::replica::{Admission, RaftGroupError, RaftTiming, Replica};
 
 use super::region::{
     GROUP, Region, TIMEOUT, acceptor, claim, claim_request, fast_timing, node, raft_node,
@@ -300,12 +298,9 @@ async fn a_follower_passes_a_request_on_to_the_leader() {
     };
     request.seq = members_digest(&members);
     let direct = leader.handle_request(&request, TIMEOUT).await.unwrap();
-    assert!(matches!(direct.reply, Reply::SameMembers { voters, .. } if voters.len() == 3));
+    assert!(matches!(&direct.reply, Reply::SameMembers { voters, .. } if voters.len() == 3));
     let relayed = follower.relay(&request, TIMEOUT).await.expect("it leads");
-    assert!(
-        matches!(relayed.reply, Reply::Members { .. }) && relayed.seq == request.seq,
-        "a follower of an earlier release could not read {relayed:?}"
-    );
+    assert_eq!(relayed, direct);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -318,29 +313,4 @@ async fn a_leader_that_leaves_is_followed_without_an_election_timeout() {
     let took = began.elapsed();
     assert!(took < fast_timing().election_min, "{took:?}");
     next.propose(vec![claim(1, "x")], TIMEOUT).await.unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_region_votes_about_another_region_only_when_all_voters_know_how() {
-    let mut region = Region::of_three_without(Some(&node("c")), fast_timing()).await;
-    let leader = region.leader().await;
-    let own = acceptor(&leader).config().cloned().expect("it has formed");
-    let mut request = claim_request(1, "x");
-    request.kind = RequestKind::ProposeConfig {
-        ballot: ConfigBallot {
-            round: 1,
-            proposer: request.process,
-        },
-        config: Some(own.replacing(&RegionName::new("west").unwrap(), GROUP)),
-    };
-    let refused = leader.handle_request(&request, TIMEOUT).await;
-    assert_eq!(refused, Err(ProposeError::OldFormat));
-    region.start(&node("c")).await;
-    let answered = async || {
-        let leader = region.leader().await;
-        // The format changes with the next entry.
-        leader.propose(vec![claim(1, "x")], TIMEOUT).await.ok()?;
-        leader.handle_request(&request, TIMEOUT).await.ok()
-    };
-    until("an answer", answered).await;
 }

@@ -37,7 +37,8 @@ impl EffectAttempt {
     }
 
     /// Returns a number that all attempts of this effect share. It rises with each effect
-    /// [in order](crate::durable::Effect::in_order) that one actor saves, with gaps, and is below 2⁵³.
+    /// [in order](crate::durable::Effect::in_order) that one actor saves, with gaps, and is below
+    /// 2⁵³.
     pub fn number(&self) -> u64 {
         self.number
     }

@@ -16,7 +16,7 @@ use crate::message::Body;
 use crate::message::schema::{Schema, Subject};
 use crate::storage::{
     BatchFault, Callback, DurableAttempt, DurableReceiver, EffectJob, Mark, Receivers as _,
-    SavedMessage, SendBatch, StoredState, StoredTypes, TOO_MANY_ITEMS,
+    SavedMessage, SendBatch, StoredState, StoredTypes,
 };
 
 /// The pause before a batch is sent again to an actor that is busy or is restarting.
@@ -81,10 +81,12 @@ impl ItemRoute {
         message.attach().attempt = self.attempt;
         let attempts = [DurableAttempt::of_items(self.effect, self.count, message)];
         while let (_, Some(failure)) = self.actor.deliver(&attempts, self.lease.as_ref()).await {
-            let why = format!("its items were not saved: {}", failure.why);
-            if failure.why == TOO_MANY_ITEMS {
-                return Err(EffectError::permanent(why));
+            if failure.lacks_room {
+                return Err(EffectError::permanent(
+                    "its items were not saved: the open effects of its actor have reported 16 MiB",
+                ));
             }
+            let why = format!("its items were not saved: {}", failure.why);
             let has_lease = self.lease.as_ref().is_none_or(Lease::is_valid);
             if failure.fault == BatchFault::Refusal || !has_lease {
                 return Err(EffectError::transient(why));

@@ -34,7 +34,7 @@ pub use self::attempt::{EffectAttempt, EffectError};
 pub use self::function::EffectFunction;
 pub use self::moving::MovingEffects;
 pub(crate) use self::runner::EffectRunners;
-pub(crate) use self::saving::{AnswerMethod, EffectRun, UnsavedEffect};
+pub use self::saving::{EffectRun, UnsavedEffect};
 pub use self::streaming::{Progress, StreamingEffect, StreamingRun};
 use crate::message::schema::Subject;
 use crate::message::{Message, Storable};

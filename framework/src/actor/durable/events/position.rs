@@ -19,8 +19,9 @@ pub struct Position {
 }
 
 /// The error for a text that is not that of a [`Position`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
+#[error("the text is not a position; use that of an event, or one like `last-50`")]
 pub struct InvalidPosition;
 
 impl Position {
@@ -98,11 +99,3 @@ impl<'de> serde::Deserialize<'de> for Position {
             .map_err(serde::de::Error::custom)
     }
 }
-
-impl fmt::Display for InvalidPosition {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the text is not a position; use that of an event, or one like `last-50`")
-    }
-}
-
-impl std::error::Error for InvalidPosition {}

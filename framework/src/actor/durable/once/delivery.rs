@@ -314,11 +314,8 @@ async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDelivery>) {
 
 /// Prepares to run the method. If the method must not run, returns the attempt's answer as `Err`.
 async fn begin(cx: &mut AnyContext<'_>, call: &OnceDelivery) -> Result<(), AttemptAnswer> {
-    if let Some(address) = &call.return_address {
-        address
-            .check_receiver(cx)
-            .await
-            .map_err(AttemptAnswer::NotSaved)?;
+    if call.return_address.is_some() {
+        ReturnAddress::check_receiver(cx).map_err(AttemptAnswer::NotSaved)?;
     }
     if let ReceivedAttempt::Items(_, sender) = call.attempt
         && !cx.system().effects().is_reporting(sender)

@@ -109,18 +109,19 @@ pub(super) fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
         other if is_transient(other, true) => BatchFault::Transient,
         _ => BatchFault::Refusal,
     };
-    let why = match failure.into_error(actor, "a durable message") {
+    let error = failure.into_error(actor, "a durable message");
+    let lacks_room = error == CallError::TooManyKeys;
+    let why = match error {
         CallError::NotSaved(SaveError::Failed(why)) => why,
         CallError::TooOld => {
             "it was too long under way, or the clocks of its sender and its receiver differ"
                 .to_owned()
         }
-        CallError::UnknownMessage { .. } => {
-            "its receiver runs on an earlier release of quorate".to_owned()
-        }
         error => error.to_string(),
     };
-    fault.because(why)
+    let mut failure = fault.because(why);
+    failure.lacks_room = lacks_room;
+    failure
 }
 
 impl DurableAttempt {

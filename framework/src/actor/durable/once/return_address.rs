@@ -38,12 +38,12 @@ impl ReturnAddress {
     }
 
     /// Refuses the call unless this actor can save the reply with its turn (D12).
-    pub(super) async fn check_receiver(&self, cx: &mut AnyContext<'_>) -> Result<(), SaveError> {
-        let Some(durable) = cx.durable().filter(|it| it.staged().is_some()) else {
+    pub(super) fn check_receiver(cx: &mut AnyContext<'_>) -> Result<(), SaveError> {
+        if cx.durable().is_none_or(|it| it.staged().is_none()) {
             let why = "it is a durable call, and its receiver has no `#[autosaved]` field";
             return Err(SaveError::Failed(why.to_owned()));
-        };
-        durable.record().allow_calls().await
+        }
+        Ok(())
     }
 
     /// Notes that the method of the call begins.

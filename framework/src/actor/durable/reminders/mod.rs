@@ -53,8 +53,8 @@ impl<A: Actor> Context<A> {
     ///   the handler panics, returns `Err`, or calls [`fail`](Self::fail) without a save, the
     ///   reminder comes again: after 2 s, then twice as late each time, at most an hour apart, with
     ///   jitter. A handler that takes its process down also comes later.
-    /// - **Never early**, by the [clock of the store](crate::durable::StateStore::clock). The reminders of
-    ///   one actor come in the order of their times.
+    /// - **Never early**, by the [clock of the store](crate::durable::StateStore::clock). The
+    ///   reminders of one actor come in the order of their times.
     /// - **Never dropped.** If a later program lacks the method or cannot read its arguments, the
     ///   reminder counts as failed. `#[reminded(from = OldArguments)]` reads older arguments.
     ///
@@ -64,8 +64,8 @@ impl<A: Actor> Context<A> {
     ///
     /// # Errors
     /// As for [`save`](Self::save). Nothing is written if an argument has an [`ActorRef`], or
-    /// beyond the bounds: [`REMINDERS_MAX`](crate::durable::REMINDERS_MAX), 256 bytes of a name, 64 KiB of
-    /// arguments.
+    /// beyond the bounds: [`REMINDERS_MAX`](crate::durable::REMINDERS_MAX), 256 bytes of a name, 64
+    /// KiB of arguments.
     ///
     /// # Cancel safety
     /// As for [`save`](Self::save).
@@ -161,10 +161,10 @@ impl<A: Actor> Context<A> {
     /// Returns the present time on the clock that decides when this actor's reminders are due. Use
     /// it to compute a time for [`remind_at`](Self::remind_at).
     ///
-    /// This is the [clock of the store](crate::durable::StateStore::clock), or that of this machine for an
-    /// actor without a store. In the handler of a reminder, the result is never earlier than the
-    /// reminder's time, whereas [`SystemTime::now`] may be earlier. It also follows the simulated
-    /// time of a test.
+    /// This is the [clock of the store](crate::durable::StateStore::clock), or that of this machine
+    /// for an actor without a store. In the handler of a reminder, the result is never earlier than
+    /// the reminder's time, whereas [`SystemTime::now`] may be earlier. It also follows the
+    /// simulated time of a test.
     pub fn now(&self) -> SystemTime {
         let durable = self.durable_ref();
         durable.map_or_else(SystemTime::now, |it| {

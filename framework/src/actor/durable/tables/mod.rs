@@ -35,8 +35,9 @@ const OLDER_MAX: usize = 4;
 /// the state, and an actor starts without reading its tables. Entries are ordered by their keys.
 ///
 /// - A key has up to 256 bytes, and a value 128 KiB. One save changes up to 256 KiB.
-/// - Only the disk bounds the entries of an actor. With a [`StateStore`](crate::durable::StateStore) of
-///   your own, they stay in the stored state, and are bounded by 512 KiB.
+/// - Only the disk bounds the entries of an actor. With a
+///   [`StateStore`](crate::durable::StateStore) of your own, they stay in the stored state, and are
+///   bounded by 512 KiB.
 /// - The type of the values may change as that of a state may.
 /// - [`forget`](crate::Context::forget) deletes all tables of an actor, as does the end of its
 ///   `forget_after` time.

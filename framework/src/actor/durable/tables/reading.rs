@@ -29,12 +29,14 @@ const FIRST_PAGE_ROWS: u16 = 64;
 /// Reason why an entry was not read. The read has changed nothing. It can be a reply, also to
 /// another node.
 #[quorate::message]
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReadError {
     /// The store did not answer, for this reason. A later read may succeed.
+    #[error("the table was not read: {}", PrivateText(.0))]
     Unavailable(#[message(private)] String),
     /// An entry does not fit the types of the table. The text names the entry and the difference.
+    #[error("{}", PrivateText(.0))]
     Unreadable(#[message(private)] String),
 }
 
@@ -327,17 +329,6 @@ fn unavailable(error: SaveError) -> ReadError {
         _ => "the store did not answer in time".to_owned(),
     })
 }
-
-impl fmt::Display for ReadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unavailable(why) => write!(f, "the table was not read: {}", PrivateText(why)),
-            Self::Unreadable(why) => write!(f, "{}", PrivateText(why)),
-        }
-    }
-}
-
-impl std::error::Error for ReadError {}
 
 impl<K, V> fmt::Debug for TableCursor<'_, K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -26,7 +26,7 @@ use crate::message::Body;
 const QUOTED_CHARS_MAX: usize = 100;
 
 /// The reason why a text is not the JSON of a type.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct JsonError {
     /// The JSON Pointer of the wrong value, by RFC 6901. Empty for the whole text.
     pub pointer: String,
@@ -90,5 +90,3 @@ impl fmt::Display for JsonError {
         }
     }
 }
-
-impl std::error::Error for JsonError {}

@@ -4,6 +4,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
+
 use super::JsonError;
 use super::tokens::Token;
 use super::value::Parsed::{self, Bytes, Parts, Signed, Unsigned, Variant};
@@ -66,25 +68,9 @@ fn integer(text: &str, is_signed: bool, size: usize) -> Read {
 /// Reads base64 by RFC 4648: in either alphabet, with or without padding.
 pub(super) fn bytes(json: Token<'_>) -> Read {
     let decode = |text: &str| {
-        let (mut bytes, mut bits, mut count) = (Vec::with_capacity(text.len()), 0_u32, 0);
-        for digit in text.trim_end_matches('=').bytes() {
-            let digit = match digit {
-                b'A'..=b'Z' => digit - b'A',
-                b'a'..=b'z' => digit - b'a' + 26,
-                b'0'..=b'9' => digit - b'0' + 52,
-                b'+' | b'-' => 62,
-                b'/' | b'_' => 63,
-                _ => return None,
-            };
-            (bits, count) = (bits << 6 | u32::from(digit), count + 6);
-            if count >= 8 {
-                count -= 8;
-                bytes.push((bits >> count) as u8);
-            }
-        }
-        // `count` bits are left after the last byte. An encoder leaves fewer than the 6 bits of one
-        // digit, and they are all zero. Any other text is refused.
-        (count < 6 && bits.trailing_zeros() >= count).then_some(Bytes(bytes))
+        let digits = text.trim_end_matches('=');
+        let standard = digits.replace('-', "+").replace('_', "/");
+        BASE64_STANDARD_NO_PAD.decode(standard).ok().map(Bytes)
     };
     let bytes = json.string().and_then(|it| decode(&it));
     bytes.ok_or_else(|| JsonError::must_be("a string in base64"))

@@ -3,26 +3,27 @@
 //! the input.
 
 use std::borrow::Cow;
+use std::fmt;
 
+use serde::de::{Deserializer as _, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::JsonError;
-use crate::message::codec::json::NESTING_MAX;
+use crate::message::codec::json::{NESTING_MAX, check_nesting};
+use crate::runtime::text::without_bom;
 
 /// The text of one JSON value. Its syntax is checked, and it has no white space around it.
 #[derive(Clone, Copy)]
 pub(super) struct Token<'a>(&'a str);
 
-/// The unread part of an array or an object, whose syntax has been checked. In an object, keys and
-/// values alternate.
-#[derive(Clone)]
-pub(super) struct Tokens<'a>(&'a str);
+/// The items of an array.
+pub(super) type Tokens<'a> = std::vec::IntoIter<Token<'a>>;
 
 /// Checks the syntax of a whole text, which may begin with a byte order mark.
 pub(super) fn document(bytes: &[u8]) -> Result<Token<'_>, JsonError> {
     let text = str::from_utf8(bytes).ok().filter(|it| !it.contains('\0'));
     let text = text.ok_or_else(|| JsonError::must_be("text in UTF-8"))?;
-    let value = serde_json::from_str::<&RawValue>(text.trim_start_matches('\u{feff}'));
+    let value = serde_json::from_str::<&RawValue>(without_bom(text));
     let value = value.map_err(|error| JsonError::new(format!("is not valid: {error}")))?;
     Ok(Token(value.get()))
 }
@@ -49,18 +50,25 @@ impl<'a> Token<'a> {
     }
 
     pub(super) fn array(self) -> Option<Tokens<'a>> {
-        Some(Tokens(self.0.strip_prefix('[')?.strip_suffix(']')?))
+        let is_array = self.0.starts_with('[');
+        let items: Vec<&RawValue> = is_array.then(|| serde_json::from_str(self.0).ok())??;
+        let items: Vec<_> = items.into_iter().map(|it| Self(it.get())).collect();
+        Some(items.into_iter())
     }
 
     /// Returns the keys and values of an object, including duplicate keys.
     pub(super) fn object(self) -> Option<impl Iterator<Item = (Self, Self)>> {
-        let mut tokens = Tokens(self.0.strip_prefix('{')?.strip_suffix('}')?);
-        Some(std::iter::from_fn(move || tokens.next().zip(tokens.next())))
+        let mut json = serde_json::Deserializer::from_str(self.0);
+        let is_object = self.0.starts_with('{');
+        let members = is_object.then(|| json.deserialize_map(Members).ok())??;
+        Some(members.into_iter())
     }
 
     /// Returns the JSON without white space, for a field that holds any JSON.
     pub(super) fn compact(self) -> Result<String, JsonError> {
-        let (mut compact, mut depth) = (String::with_capacity(self.0.len()), 0);
+        let too_deep = |_| JsonError::new(format!("is nested more than {NESTING_MAX} levels deep"));
+        check_nesting(self.0).map_err(too_deep)?;
+        let mut compact = String::with_capacity(self.0.len());
         let (mut letters, mut string_start) = (self.0.chars(), None);
         while let Some(letter) = letters.next() {
             if string_start.is_none() && letter.is_ascii_whitespace() {
@@ -74,12 +82,6 @@ impl<'a> Token<'a> {
                     Token(&compact[start..]).check_not_reserved()?;
                 }
                 ('\\', _) => compact.extend(letters.next()),
-                ('[' | '{', None) if depth == NESTING_MAX => {
-                    let problem = format!("is nested more than {NESTING_MAX} levels deep");
-                    return Err(JsonError::new(problem));
-                }
-                ('[' | '{', None) => depth += 1,
-                (']' | '}', None) => depth -= 1,
                 _ => {}
             }
         }
@@ -98,35 +100,21 @@ impl<'a> Token<'a> {
     }
 }
 
-impl<'a> Iterator for Tokens<'a> {
-    type Item = Token<'a>;
+/// Reads the keys and values of an object. A map would drop duplicate keys.
+struct Members;
 
-    fn next(&mut self) -> Option<Token<'a>> {
-        let (bytes, is_separator) = (self.0.as_bytes(), |it| matches!(it, 0..=b' ' | b',' | b':'));
-        let start = bytes.iter().position(|it| !is_separator(*it))?;
-        let (mut end, mut depth) = (start, 0_usize);
-        while let Some(byte) = bytes.get(end).filter(|it| depth > 0 || !is_separator(**it)) {
-            match byte {
-                b'"' => end = closing_quote(bytes, end + 1)?,
-                b'[' | b'{' => depth += 1,
-                b']' | b'}' => depth -= 1,
-                _ => {}
-            }
-            end += 1;
-        }
-        let token = Token(&self.0[start..end]);
-        self.0 = &self.0[end..];
-        Some(token)
+impl<'a> Visitor<'a> for Members {
+    type Value = Vec<(Token<'a>, Token<'a>)>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
     }
-}
 
-/// Returns the position of the quote that ends the string whose content begins at `at`.
-fn closing_quote(bytes: &[u8], mut at: usize) -> Option<usize> {
-    loop {
-        match bytes.get(at)? {
-            b'"' => return Some(at),
-            b'\\' => at += 2,
-            _ => at += 1,
+    fn visit_map<M: MapAccess<'a>>(self, mut object: M) -> Result<Self::Value, M::Error> {
+        let mut members = Vec::new();
+        while let Some((key, value)) = object.next_entry::<&RawValue, &RawValue>()? {
+            members.push((Token(key.get()), Token(value.get())));
         }
+        Ok(members)
     }
 }

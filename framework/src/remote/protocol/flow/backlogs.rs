@@ -27,8 +27,7 @@ use crate::remote::wire::header::u32_at;
 
 /// The limit on the total cost of one session's waiting casts. Its calls have the same limit.
 const SESSION_BYTES_MAX: i64 = 128 << 20;
-/// The limit on the total cost of the calls that wait for one actor. It also applies to casts, if
-/// the peer has no flow control.
+/// The limit on the total cost of the calls that wait for one actor.
 const BACKLOG_BYTES_MAX: i64 = 32 << 20;
 /// An actor whose backlog exceeds this size becomes limited. The short casts from one read of the
 /// socket stay below this size. So no cast is refused merely because its actor had to wait a moment
@@ -58,9 +57,8 @@ pub(crate) enum Parked {
 pub(crate) struct Backlogs {
     by_target: BTreeMap<u64, Backlog>,
     load: Load,
-    /// The peer's credit for the session, less the casts that were read. `None` for a peer without
-    /// flow control.
-    session_credit: Option<i64>,
+    /// The peer's credit for the session, less the casts that were read.
+    session_credit: i64,
     unsent: Vec<Credit>,
     expired_at: Option<Instant>,
 }
@@ -125,12 +123,11 @@ impl Run {
 }
 
 impl Backlogs {
-    /// Creates the backlogs for a peer with flow control, or for one without.
-    pub(in crate::remote) fn new(has_flow_control: bool) -> Self {
+    pub(in crate::remote) fn new() -> Self {
         Self {
             by_target: BTreeMap::new(),
             load: Load::default(),
-            session_credit: has_flow_control.then_some(UNREAD_BYTES_MAX),
+            session_credit: UNREAD_BYTES_MAX,
             unsent: Vec::new(),
             expired_at: None,
         }
@@ -167,9 +164,7 @@ impl Backlogs {
     /// Notes a cast that was read, whatever becomes of it.
     #[inline]
     pub(in crate::remote) fn count_cast(&mut self, archive_bytes: usize) {
-        if let Some(credit) = &mut self.session_credit {
-            *credit -= cost(archive_bytes);
-        }
+        self.session_credit -= cost(archive_bytes);
     }
 
     /// Begins an empty backlog, for an actor that must not get messages yet.
@@ -187,16 +182,15 @@ impl Backlogs {
         if *self.load.of(head) >= SESSION_BYTES_MAX {
             return Parked::No;
         }
-        let (target, has_flow_control) = (head.target, self.session_credit.is_some());
+        let target = head.target;
         let is_first = !self.has(target);
         let backlog = self.by_target.entry(target).or_default();
-        let has_credit = has_flow_control && head.request == 0;
-        if !has_credit && *backlog.load.of(head) >= BACKLOG_BYTES_MAX {
+        if head.request > 0 && backlog.load.calls >= BACKLOG_BYTES_MAX {
             return Parked::No;
         }
         backlog.push(now, head, archive);
         *self.load.of(head) += cost(archive.len());
-        if has_flow_control && backlog.limit.is_none() && backlog.load.total() > SHORT_BYTES_MAX {
+        if backlog.limit.is_none() && backlog.load.total() > SHORT_BYTES_MAX {
             backlog.limit = Some(Limit::default());
             self.unsent.push(Credit::Actor { target, bytes: 0 });
         }
@@ -272,14 +266,13 @@ impl Backlogs {
 
     /// Returns the credits to send, in their order.
     pub(in crate::remote) fn take_credits(&mut self) -> Vec<Credit> {
-        if let Some(credit) = &mut self.session_credit {
-            let bytes = UNREAD_BYTES_MAX.min(SESSION_BYTES_MAX - self.load.casts) - *credit;
-            if bytes >= SESSION_STEP {
-                *credit += bytes;
-                // Sent after the actors' credits, so that the peer learns of a new limit on an
-                // actor before it can spend this credit on that actor.
-                self.unsent.push(Credit::Session { bytes });
-            }
+        let wanted = UNREAD_BYTES_MAX.min(SESSION_BYTES_MAX - self.load.casts);
+        let bytes = wanted - self.session_credit;
+        if bytes >= SESSION_STEP {
+            self.session_credit = wanted;
+            // Sent after the actors' credits, so that the peer learns of a new limit on an actor
+            // before it can spend this credit on that actor.
+            self.unsent.push(Credit::Session { bytes });
         }
         std::mem::take(&mut self.unsent)
     }

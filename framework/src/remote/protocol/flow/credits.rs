@@ -25,7 +25,7 @@ pub(crate) enum NoCredit {
 
 /// The credit of the sending end.
 pub(crate) struct Credits {
-    /// `None` for a peer without flow control.
+    /// `None` once the session has ended.
     session: Option<i64>,
     limited: BTreeMap<u64, Limited>,
     last_ticket: u64,
@@ -59,8 +59,7 @@ impl Default for Credits {
 }
 
 impl Credits {
-    /// Ends all limits: the peer sends no credit, or the session has ended. Returns the senders to
-    /// wake.
+    /// Ends all limits, because the session has ended. Returns the senders to wake.
     pub(in crate::remote) fn lift_all(&mut self) -> Vec<Waker> {
         self.session = None;
         let limited = std::mem::take(&mut self.limited).into_values();

@@ -24,7 +24,7 @@ impl Ends {
     fn new() -> Self {
         Self {
             credits: Credits::default(),
-            backlogs: Backlogs::new(true),
+            backlogs: Backlogs::new(),
             now: Instant::now(),
         }
     }
@@ -78,6 +78,14 @@ fn stuck_actors_use_up_the_credit_of_the_session_before_a_cast_is_refused() {
         (0, vec![])
     );
     assert_eq!(ends.flood(1, MIB), 32);
+}
+
+#[test]
+fn the_casts_of_a_sender_that_ignores_its_credit_wait_within_a_bound() {
+    let (mut ends, archive) = (Ends::new(), vec![0; 4 * MIB]);
+    let mut park = || ends.backlogs.park(ends.now, &cast_to(1), &archive);
+    assert!((0..32).all(|_| park() != Parked::No));
+    assert_eq!(park(), Parked::No);
 }
 
 #[test]

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use crate::controller::Role;
-use crate::format::FormatVersion;
 use crate::id::{Ballot, ConfigVersion, ProcessId, RaftGroupId, StartId, StoreGeneration};
 use crate::lease::{Binding, Drift, Op, OpKind, RegionSet};
 
@@ -80,7 +79,6 @@ fn a_recovery_at_the_log_position_of_a_discarded_one_chooses_a_new_floor() {
         raft_group: RaftGroupId(1),
         role: Role::Leader,
         is_led: true,
-        format: FormatVersion::CHANGES,
         is_contradicted: true,
         doubted: BTreeSet::new(),
     };

@@ -157,6 +157,7 @@ impl Acceptor {
         &self.changes
     }
 
+    #[must_use]
     pub fn with_change_state(self, changes: ChangeState) -> Self {
         Self { changes, ..self }
     }

@@ -321,7 +321,7 @@ impl World {
                 Command::Start(formed) => {
                     assert_eq!(self.formed(index), Some(&formed), "what starts is on disk");
                 }
-                _ => {}
+                Command::Report(_) => {}
             }
             if self.loss > 0 && self.dice.roll(2_000) == 0 {
                 self.crash(index);

@@ -7,7 +7,9 @@ use quorate_protocol::controller::{
     ControllerCommand, RecoveryAnswer, RegionRecovery, RegionSettling, ReplicaView,
 };
 use quorate_protocol::lease::{Acceptor, ConfigVote, Request, RequestKind, Time};
-use quorate_protocol::records::{ImportAnswer, ImportTag};
+use quorate_protocol::records::{
+    ImportAnswer, ImportTag, LogPosition, RecordAnswer, RecordOp, RecordReply, RecordRequest,
+};
 
 /// Returns the status of the leader of the region that has `acceptor`.
 pub(crate) fn leader_of(acceptor: &Acceptor) -> ReplicaView {
@@ -23,8 +25,8 @@ pub(super) fn recover(
     elapsed: Duration,
 ) -> Vec<ControllerCommand> {
     without_imports(|asked| {
-        for tag in asked {
-            recovery.handle_imported(now, tag, ImportAnswer::OldFormat);
+        for (tag, answer) in asked {
+            recovery.handle_imported(now, tag, answer);
         }
         recovery.advance(now, view, acceptor, elapsed)
     })
@@ -38,8 +40,8 @@ pub(super) fn settle(
     acceptor: &Acceptor,
 ) -> Vec<ControllerCommand> {
     without_imports(|asked| {
-        for tag in asked {
-            settling.handle_imported(now, tag, ImportAnswer::OldFormat);
+        for (tag, answer) in asked {
+            settling.handle_imported(now, tag, answer);
         }
         settling.advance(now, view, acceptor)
     })
@@ -61,16 +63,33 @@ pub(crate) fn empty_answer(request: Request) -> RecoveryAnswer {
     }
 }
 
-/// Calls `advance` with the import's last requests until it makes no more. Returns the other
-/// commands, except those that only inform operators.
+/// Returns the answer of a region that has no records.
+fn no_records(request: &RecordRequest) -> ImportAnswer {
+    let reply = |op: &RecordOp| match op {
+        RecordOp::Barrier => RecordReply::Done,
+        RecordOp::Shards(_) => RecordReply::Shards(Vec::new()),
+        other => panic!("an import without shards does not ask {other:?}"),
+    };
+    ImportAnswer::Answered(RecordAnswer {
+        position: LogPosition::default(),
+        is_recovering: false,
+        lacks_room: false,
+        replies: Ok(request.ops.iter().map(reply).collect()),
+    })
+}
+
+/// Calls `advance` with the answers to the import's last requests until it makes no more. Returns
+/// the other commands, except those that only inform operators.
 fn without_imports(
-    mut advance: impl FnMut(Vec<ImportTag>) -> Vec<ControllerCommand>,
+    mut advance: impl FnMut(Vec<(ImportTag, ImportAnswer)>) -> Vec<ControllerCommand>,
 ) -> Vec<ControllerCommand> {
     let (mut commands, mut asked) = (Vec::new(), Vec::new());
     loop {
         for command in advance(std::mem::take(&mut asked)) {
             match command {
-                ControllerCommand::Import(_, request) => asked.push(request.tag),
+                ControllerCommand::Import(_, request) => {
+                    asked.push((request.tag, no_records(&request.request)));
+                }
                 ControllerCommand::Log(_) | ControllerCommand::ShowProgress(_) => {}
                 command => commands.push(command),
             }

@@ -12,8 +12,7 @@ use quorate_protocol::controller::{
 use quorate_protocol::id::{Ballot, ProcessId, RaftGroupId, RegionName, StartId, StoreGeneration};
 use quorate_protocol::lease::{Acceptor, Binding, ChangeOp, Op, OpKind, RegionSet, Time};
 use quorate_protocol::records::{
-    ImportAnswer, ImportRequest, ImportTag, MemoryTable, OpAnswer, RecordAnswer, RecordRegion,
-    RecordReply, RecordRequest,
+    ImportAnswer, ImportRequest, ImportTag, MemoryTable, RecordAnswer, RecordRegion, RecordRequest,
 };
 
 use super::world::TICK;
@@ -50,8 +49,6 @@ pub(super) struct Region {
     /// Whether the region has lost its memory, and has not recovered yet.
     pub(super) is_lost: bool,
     pub(super) lacks_room: bool,
-    /// Whether the region gets the operations of format 4 in their older form.
-    pub(super) is_old: bool,
     recovery_began: Time,
 }
 
@@ -93,7 +90,6 @@ impl Region {
             skipped: Duration::ZERO,
             is_lost: false,
             lacks_room: false,
-            is_old: false,
             recovery_began: Time(0),
         };
         region.apply(OpKind::Form {
@@ -111,23 +107,6 @@ impl Region {
     }
 
     pub(super) fn answer(&mut self, request: &RecordRequest) -> RecordAnswer {
-        let parts = match &request.ops[..] {
-            [op] if self.is_old => op.clone().in_format_2(),
-            _ => return self.answer_as_it_is(request),
-        };
-        let is_divided = parts != request.ops;
-        let mut answer = self.answer_as_it_is(&RecordRequest {
-            binding: request.binding,
-            ops: parts,
-        });
-        if is_divided && let Ok(parts) = answer.clone().split() {
-            let joined = OpAnswer::joined(parts.collect());
-            answer.replies = Ok(vec![joined.map_or(RecordReply::Refused, |it| it.reply)]);
-        }
-        answer
-    }
-
-    fn answer_as_it_is(&mut self, request: &RecordRequest) -> RecordAnswer {
         let answer = if request.is_write() {
             let leader = &mut self.leader;
             leader.index += 1;

@@ -48,7 +48,6 @@ impl Walk {
             world,
         };
         walk.world.take_over(0);
-        walk.world.regions[0].is_old = seed.is_multiple_of(5);
         for _ in 0..STEPS {
             walk.step();
             if !seed.is_multiple_of(3) && walk.dice.percent(10) {

@@ -123,13 +123,6 @@ pub(super) async fn abandon(
     Ok(())
 }
 
-/// Returns a node whose release knows no holds.
-pub(super) async fn node_without_holds(survey: &ClusterData) -> Option<&str> {
-    let mut answers = ask_for_holds(survey).await.into_iter();
-    let (node, _) = answers.find(|(_, it)| matches!(it, Err(BackupError::Refused(_))))?;
-    Some(node)
-}
-
 async fn ask_for_holds(survey: &ClusterData) -> Vec<(&str, Result<BTreeSet<String>, BackupError>)> {
     let mut asked = Vec::new();
     for (node, _) in survey.answers() {

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 
+use super::present;
 use super::types::TypeCheck;
-use super::{hold, present};
 use crate::backup::client::arguments::RestoreArguments;
 use crate::backup::client::contents::epochs_after;
 use crate::backup::client::holders::{ClusterData, Holders};
@@ -34,8 +34,6 @@ pub(super) struct RestorePlan {
     pub(super) targets: BTreeMap<String, String>,
     /// Maps the old name to the new name for each renamed receiver of durable messages.
     pub(super) receivers: BTreeMap<String, String>,
-    /// Whether all nodes have a release that knows holds.
-    pub(super) can_hold: bool,
     /// Whether all nodes have paused the restored names.
     pub(super) is_paused: bool,
     /// Whether the whole cluster goes back to one moment, so that no message is lost or doubled.
@@ -119,10 +117,8 @@ impl RestorePlan {
         let names = targets
             .iter()
             .map(|(old, new)| (new.clone(), header.names[old]));
-        let earlier = hold::node_without_holds(&survey).await;
         let mut plan = Self {
             scope: take::header(&holders.config, &regions, names.collect(), keys),
-            can_hold: earlier.is_none(),
             is_paused: targets.values().all(|it| runner(&survey, it).is_none()),
             keeps_messages: false,
             replaced: 0,
@@ -142,10 +138,10 @@ impl RestorePlan {
         plan.check_pending_work(&survey)?;
         plan.check_present(holders, &namesakes, missing).await?;
         if !plan.arguments.force {
-            let check = TypeCheck::new(holders, &survey, plan.can_hold);
+            let check = TypeCheck::new(holders, &survey);
             check.run(file, &plan, printer).await?;
         }
-        plan.warn_of_messages(&survey, earlier, printer);
+        plan.warn_of_messages(&survey, printer);
         if plan.header.cluster != cluster {
             printer.line(format_args!("warning: the backup is of the cluster {}, so refs in its states lead to no actor here", plan.header.cluster));
         }
@@ -164,13 +160,12 @@ impl RestorePlan {
     }
 
     pub(super) fn needs_pause(&self) -> bool {
-        self.arguments.all && !(self.is_total() && self.can_hold)
+        self.arguments.all && !self.is_total()
     }
 
-    /// Returns whether all restored actors go back to the same moment, and a hold or a pause keeps
-    /// them from acting during the restore.
+    /// Returns whether all restored actors go back to the same moment.
     fn is_of_one_moment(&self) -> bool {
-        self.header.exact && self.is_total() && (self.can_hold || self.is_paused)
+        self.header.exact && self.is_total()
     }
 
     fn check_nodes(&self, survey: &ClusterData) -> Result<(), String> {
@@ -382,15 +377,7 @@ impl RestorePlan {
     }
 
     /// Warns if the restore may lose or repeat durable messages (D8).
-    fn warn_of_messages(
-        &mut self,
-        survey: &ClusterData,
-        earlier: Option<&str>,
-        printer: &mut Printer<'_>,
-    ) {
-        if let Some(node) = earlier.filter(|_| !self.is_paused) {
-            printer.line(format_args!("warning: {node} has an earlier release, so durable messages and reminders go on during the restore, and may be lost or run twice. Pause these names, or upgrade all nodes first"));
-        }
+    fn warn_of_messages(&mut self, survey: &ClusterData, printer: &mut Printer<'_>) {
         let mut stored = survey.nodes.iter().flat_map(|(_, it)| &it.stored);
         let others = match stored.find(|it| !self.scope.names.contains_key(*it)) {
             _ if !self.is_total() => Some("other keys or names keep their present data".to_owned()),

@@ -12,7 +12,7 @@ use quorate::host::EntryContent;
 use super::plan::RestorePlan;
 use crate::backup::client::holders::{ClusterData, Holders};
 use crate::backup::format::reader::from_start;
-use crate::backup::protocol::{BackupItem, BackupRequest, Part, SavedActor, TypeReport, ValueKind};
+use crate::backup::protocol::{BackupItem, BackupRequest, Part, TypeReport, ValueKind};
 use crate::lease::State;
 use crate::persistence::stored;
 use crate::terminal::Printer;
@@ -27,8 +27,6 @@ type ValueType = (String, ValueKind, u64);
 pub(super) struct TypeCheck<'a> {
     holders: &'a Holders,
     survey: &'a ClusterData,
-    /// False if some node has an earlier release. Only one state of each type is checked then.
-    checks_each: bool,
     /// For each type that a holder has seen, whether its other values must be sent too.
     shown: BTreeMap<ValueType, bool>,
     waiting: BTreeMap<ValueType, Batch>,
@@ -45,11 +43,10 @@ struct Batch {
 }
 
 impl<'a> TypeCheck<'a> {
-    pub(super) fn new(holders: &'a Holders, survey: &'a ClusterData, checks_each: bool) -> Self {
+    pub(super) fn new(holders: &'a Holders, survey: &'a ClusterData) -> Self {
         Self {
             holders,
             survey,
-            checks_each,
             shown: BTreeMap::new(),
             waiting: BTreeMap::new(),
             waiting_bytes: 0,
@@ -75,7 +72,7 @@ impl<'a> TypeCheck<'a> {
                     values.extend(state.map(|it| (ValueKind::State, it)));
                     values.extend(actor.arguments.map(|it| (ValueKind::Arguments, stored(it))));
                 }
-                BackupItem::Entry(it) if owner.is_some() && self.checks_each => {
+                BackupItem::Entry(it) if owner.is_some() => {
                     let content = reader.items.entries.read(it.space, it.key, it.value);
                     if let EntryContent::Value(table, _, Some(value)) = content {
                         values.push((ValueKind::Table(table), value));
@@ -130,11 +127,7 @@ impl<'a> TypeCheck<'a> {
                 name: name.clone(),
                 shard: batch.shard,
             };
-            let report = if self.checks_each {
-                self.ask(part, kind, batch.values).await?
-            } else {
-                self.ask_earlier_release(part, kind, batch.values).await?
-            };
+            let report = self.ask(part, kind, batch.values).await?;
             match (&report, kind) {
                 (TypeReport::Unreadable(index, why), _) => {
                     let key = batch.keys.get(*index).map_or("", String::as_str);
@@ -174,24 +167,5 @@ impl<'a> TypeCheck<'a> {
                 _ => return Ok(report),
             }
         }
-    }
-
-    async fn ask_earlier_release(
-        &self,
-        part: Part,
-        kind: &ValueKind,
-        mut values: Vec<State>,
-    ) -> Result<TypeReport, String> {
-        let mut actor = SavedActor::default();
-        match kind {
-            ValueKind::Arguments => actor.arguments = values.pop(),
-            ValueKind::State | ValueKind::Table(_) => actor.state = values.pop(),
-        }
-        let request = BackupRequest::Reads(part.clone(), actor);
-        Ok(if self.holders.ask(&part, &request).await? {
-            TypeReport::ReadsAllValues
-        } else {
-            TypeReport::Unreadable(0, "it has another type".to_owned())
-        })
     }
 }

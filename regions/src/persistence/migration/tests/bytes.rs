@@ -4,7 +4,7 @@ use super::*;
 use crate::config::StoreName::{Postgres, Regions};
 
 #[test]
-fn markers_keep_their_bytes() {
+fn the_markers_of_formats_2_and_4_are_read() {
     let identity = postcard::from_bytes(&[9]).expect("an identity");
     let cases: [(_, _, &[u8]); 5] = [
         (Regions, MoveStage::Settled, &[2, 0, 9, 0, 0, 0]),
@@ -38,24 +38,26 @@ fn markers_keep_their_bytes() {
             SavedStates::default(),
         );
         if marker.stage == MoveStage::Importing {
-            map.set(
+            map.insert(
                 "k",
                 Record {
                     state: record(5).state,
                     ..record(6)
                 },
-            )
-            .expect("there is room");
+            );
         }
-        let mut saved = marker.encode(&map).expect("it is encoded");
-        assert_eq!(saved.bytes, bytes);
+        let mut saved = StoredState {
+            shape: MARKER_SHAPE,
+            bytes: bytes.to_vec(),
+        };
+        let (_, read) = Marker::decode(Some(saved.clone())).expect("it is read");
+        assert_eq!(marker.encode(&read), marker.encode(&map));
         assert_eq!(Marker::peek(MARKER_SHAPE, bytes), Some(marker.clone()));
         let with_rows = Marker {
             has_rows: true,
             ..marker
         };
-        let later = with_rows.encode(&map).expect("it is encoded").bytes;
-        assert_eq!(later, [&[4], &bytes[1..]].concat());
+        let later = [&[4], &bytes[1..]].concat();
         assert_eq!(Marker::peek(MARKER_SHAPE, &later), Some(with_rows));
         while saved.bytes.pop().is_some() {
             assert!(Marker::decode(Some(saved.clone())).is_err());

@@ -15,7 +15,6 @@ pub(super) fn take_over(
         epoch: 0,
         store: 0,
         rows: rows::unused(),
-        ready_at: Instant::now(),
         passed,
         problems: no_problems(),
         permits: Arc::new(Semaphore::new(2)),

@@ -2,7 +2,7 @@
 //!
 //! The crate `public-api` finds and renders the items. This program shortens its list for review:
 //! types lose their modules, which may be private, and the members of a type appear only once.
-//! Items with `#[doc(hidden)]` are left out, unless their doc comment is [`RELEASED`].
+//! Items with `#[doc(hidden)]` are left out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -13,13 +13,17 @@ use public_api::{Builder, PublicItem};
 use serde_json::{Map, Value, json};
 
 /// The crates whose types appear without the name of their crate.
-const IMPLIED_CRATES: [&str; 5] = ["alloc", "core", "std", "quorate", "quorate_regions"];
+const IMPLIED_CRATES: [&str; 6] = [
+    "alloc",
+    "core",
+    "std",
+    "quorate",
+    "quorate_protocol",
+    "quorate_regions",
+];
 
 /// The traits of the standard library that a program for stable Rust cannot name.
 const UNSTABLE_TRAITS: [&str; 3] = ["Freeze", "StructuralPartialEq", "UnsafeUnpin"];
-
-/// The doc comment of a module or a re-export that has no page, but that programs may still use.
-const RELEASED: &str = "Hidden, but released.";
 
 /// The fields, variants, impls and methods of each item, by the id of that item.
 type Members<'a> = BTreeMap<u32, Vec<&'a PublicItem>>;
@@ -70,10 +74,7 @@ fn remove_hidden(index: &mut Map<String, Value>) {
     let attribute = json!({ "other": "#[doc(hidden)]" });
     let is_hidden = |item: &Value| {
         let attributes = item["attrs"].as_array();
-        let is_released = item["docs"]
-            .as_str()
-            .is_some_and(|it| it.starts_with(RELEASED));
-        attributes.is_some_and(|all| all.contains(&attribute)) && !is_released
+        attributes.is_some_and(|all| all.contains(&attribute))
     };
     let is_type = |item: &Value| item["inner"]["assoc_type"].is_object();
     let types = index.values().filter(|it| is_hidden(it) && is_type(it));

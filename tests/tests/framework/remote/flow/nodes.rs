@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use quorate::prelude::*;
-use quorate::remote::frame::Frame;
 use quorate::remote::{ConnectOptions, Heartbeat, ListenOptions, Listener, Peer};
 use quorate::testing::wait_for;
 use tests::PATIENCE;
@@ -25,10 +24,6 @@ const PATIENT: Heartbeat = Heartbeat {
 };
 pub(crate) const DESK: Name<Desk> = Name::new("desk");
 pub(crate) const NEIGHBOUR: Name<Desk> = Name::new("neighbour");
-
-/// The features of a hello: those of this build, and those of a build without flow control.
-pub(crate) const NEW: u8 = 7;
-pub(crate) const RELEASED: u8 = 3;
 
 /// The state of a desk, which it shares with the test.
 #[derive(Clone)]
@@ -204,8 +199,8 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    /// Connects a client through a link that leaves only these features in the two hellos.
-    pub(crate) async fn open(server: &Server, features: [u8; 2]) -> (Arc<Self>, Client) {
+    /// Connects a client through a link.
+    pub(crate) async fn open(server: &Server) -> (Arc<Self>, Client) {
         let listener = TcpListener::bind(LOOPBACK).await.expect("loopback");
         let address = listener.local_addr().expect("it is bound");
         let mut far = RawPeer::connect(server.listener.local_addr()).await;
@@ -213,8 +208,8 @@ impl Link {
         let shared = Arc::clone(&link);
         tokio::spawn(async move {
             let mut near = RawPeer::new(listener.accept().await.expect("a client").0);
-            pass_hello(&mut near, &mut far, features[0]).await;
-            pass_hello(&mut far, &mut near, features[1]).await;
+            pass_hello(&mut near, &mut far).await;
+            pass_hello(&mut far, &mut near).await;
             let [near, far] = [near, far].map(|it| {
                 it.stream.set_nodelay(true).expect("it is open");
                 it.stream.into_split()
@@ -228,12 +223,8 @@ impl Link {
     }
 }
 
-async fn pass_hello(from: &mut RawPeer, to: &mut RawPeer, features: u8) {
-    let Some(Frame::Hello { kind, body }) = from.receive().await else {
-        panic!("a session begins with a hello");
-    };
-    let mut body = body.to_vec();
-    body[20] &= features;
-    let body = body.into();
-    to.write(&encode(&[Frame::Hello { kind, body }])).await;
+/// Passes a hello on, so that the link counts and holds only the bytes behind it.
+async fn pass_hello(from: &mut RawPeer, to: &mut RawPeer) {
+    let hello = from.receive().await.expect("a session begins with a hello");
+    to.write(&encode(&[hello])).await;
 }

@@ -74,7 +74,10 @@ fn an_err_within_an_ok_undoes_its_turn_and_is_logged_once_for_each_method() {
         }
         assert_eq!(bank.account.cents().await, Ok(1));
     });
-    let nested = Vec::from_iter(lines.iter().filter(|it| it.contains("within an `Ok`")));
+    let nested: Vec<_> = lines
+        .iter()
+        .filter(|it| it.contains("within an `Ok`"))
+        .collect();
     assert!(
         matches!(nested[..], [_, second] if second.contains("refuse_by_port")),
         "{lines:#?}"

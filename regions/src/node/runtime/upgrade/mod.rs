@@ -1,0 +1,37 @@
+//! Starts the [`Gate`] of each scope. The next release deletes this folder.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use quorate::host::erased;
+use tokio::sync::mpsc;
+
+use crate::persistence::Gate;
+use crate::singleton::{Event, ManagerInput, RegisteredResource};
+
+use super::NodeRuntime;
+
+impl NodeRuntime {
+    /// Tells the manager, for each scope with saved data, when its gate has opened.
+    pub(super) fn open_gates(
+        &self,
+        singletons: &[RegisteredResource],
+        manager: &mpsc::Sender<Event>,
+    ) -> Vec<Arc<Gate>> {
+        let stored = singletons.iter().filter(|it| it.host.needs_store());
+        let scopes: BTreeMap<_, _> = stored
+            .map(|it| (&it.resource.scope, &it.resource))
+            .collect();
+        let mut gates = Vec::new();
+        for (scope, resource) in scopes {
+            let gate = Arc::new(Gate::new(self.stores.regions.clone(), resource.clone()));
+            gates.push(Arc::clone(&gate));
+            let (opened, manager) = (ManagerInput::GateOpened(scope.clone()), manager.clone());
+            self.lease_thread.handle().spawn(erased(async move {
+                gate.open().await;
+                drop(manager.send(Event::Input(opened)).await);
+            }));
+        }
+        gates
+    }
+}
