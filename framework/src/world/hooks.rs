@@ -170,8 +170,7 @@ pub unsafe fn epoll_ctl(
 }
 
 /// Returns whether the runtime with this epoll instance was woken since the last call. Tokio wakes
-/// a runtime when code outside of it makes one of its tasks ready, and when a new timer is due
-/// earlier than all others.
+/// a runtime when a new timer is due earlier than all others.
 pub(super) fn take_wake_up(poller: std::ffi::c_int) -> bool {
     #[cfg(target_os = "linux")]
     {

@@ -87,8 +87,9 @@ impl Stepper {
     /// After `None`, the caller must run a step, because this call consumes the runtime's wake-up.
     pub(super) fn idle_until(&self) -> Option<Duration> {
         let sleep = self.sleep.get()?;
-        let is_idle =
-            sleep.until > elapsed() && !self.is_woken.get() && !take_wake_up(sleep.poller);
+        // Between two steps the runtime is not parked, so tokio does not wake it for a new task.
+        let has_task = self.is_woken.get() || self.runtime.metrics().global_queue_depth() > 0;
+        let is_idle = sleep.until > elapsed() && !has_task && !take_wake_up(sleep.poller);
         is_idle.then_some(sleep.until)
     }
 
