@@ -169,8 +169,7 @@ pub unsafe fn epoll_ctl(
     unsafe { libc::syscall(libc::SYS_epoll_ctl, poller, operation, file, event) as _ }
 }
 
-/// Returns whether the runtime with this epoll instance was woken since the last call. Tokio wakes
-/// a runtime when a new timer is due earlier than all others.
+/// Returns whether the runtime with this epoll instance was woken since the last call.
 pub(super) fn take_wake_up(poller: std::ffi::c_int) -> bool {
     #[cfg(target_os = "linux")]
     {

@@ -81,6 +81,7 @@ pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl
     hooks::enable(seed);
     let (stepper, mut test) = (Stepper::new(), Box::pin(test));
     let (mut order, mut output) = (Vec::new(), None);
+    let mut has_unreviewed_steps = false;
     loop {
         with(|world| {
             order.extend((order.len()..world.hosts.len()).map(SimulatedHost));
@@ -93,6 +94,7 @@ pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl
         // because that step may wake a machine that was already checked. The time must then not
         // jump.
         let mut next_timer = Some(Duration::MAX);
+        let mut has_test_run = false;
         for &host in &order {
             let process = host.enter();
             let runtime = match &process {
@@ -105,6 +107,7 @@ pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl
                 continue;
             }
             next_timer = None;
+            has_test_run |= host == own;
             match process {
                 Some(process) => process.step(),
                 None => output = stepper.step_with(test.as_mut()),
@@ -116,6 +119,19 @@ pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl
         }
         if let Some(output) = output {
             return output;
+        }
+        // The test and a machine often poll each other's timers. Two other machines seldom share a
+        // timer, so for them one review in a second is enough.
+        has_unreviewed_steps |= next_timer.is_none();
+        let is_full_second = elapsed().subsec_nanos() == 0;
+        if has_test_run || (has_unreviewed_steps && is_full_second) {
+            (has_unreviewed_steps, next_timer) = (false, None);
+            let processes = order.iter().filter_map(|host| host.enter());
+            processes.for_each(|it| it.review_timers());
+        }
+        if next_timer.is_none() && !own.is_frozen() {
+            own.enter();
+            stepper.review_timers();
         }
         hooks::AHEAD.take();
         let next = next_timer.map(|it| it.min(WORLD.with_borrow(|world| world.next_event())));

@@ -86,11 +86,24 @@ impl Stepper {
     /// Returns the time until which the runtime has nothing to do, or `None` if it has work now.
     /// After `None`, the caller must run a step, because this call consumes the runtime's wake-up.
     pub(super) fn idle_until(&self) -> Option<Duration> {
-        let sleep = self.sleep.get()?;
-        // Between two steps the runtime is not parked, so tokio does not wake it for a new task.
+        let sleep = self.present_sleep()?;
+        (!take_wake_up(sleep.poller)).then_some(sleep.until)
+    }
+
+    /// Lets an idle runtime choose its sleep again, which runs no task.
+    ///
+    /// Between two steps the runtime is not parked, so tokio does not report a timer that another
+    /// machine sets in it. The other machine does that when it polls a `Sleep` of this one.
+    pub(super) fn review_timers(&self) {
+        if self.present_sleep().is_some() {
+            self.step();
+        }
+    }
+
+    /// Returns the sleep of the last step, unless it is over or a task has become ready.
+    fn present_sleep(&self) -> Option<Sleep> {
         let has_task = self.is_woken.get() || self.runtime.metrics().global_queue_depth() > 0;
-        let is_idle = sleep.until > elapsed() && !has_task && !take_wake_up(sleep.poller);
-        is_idle.then_some(sleep.until)
+        (self.sleep.get()).filter(|it| it.until > elapsed() && !has_task)
     }
 
     pub(super) fn step(&self) {
