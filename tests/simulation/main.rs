@@ -17,6 +17,7 @@
 //! - `overload`: more calls than a node can answer.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
 //! - `replies`: the saved replies of calls with a key.
+//! - `first_use`: a name that begins while a region is down.
 //! - `one_node`: the helpers of directed scenarios.
 //! - `thin_replicas`: nodes without records.
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
@@ -39,6 +40,7 @@ mod couriers;
 mod dependents;
 mod disks;
 mod effects;
+mod first_use;
 #[cfg(feature = "slow")]
 mod forms;
 mod handlers;

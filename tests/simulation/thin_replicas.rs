@@ -45,10 +45,6 @@ fn has_on_disk(node: &TestNode, text: &str) -> bool {
     })
 }
 
-async fn format_of(node: &TestNode) -> Option<String> {
-    Some(node.cluster().status().await?.format?.to_string())
-}
-
 #[test]
 fn a_node_without_records_serves_keys_and_stores_none_from_the_log_or_from_a_snapshot() {
     run(async || {
@@ -93,7 +89,7 @@ fn a_slow_disk_without_records_delays_no_save() {
 
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
-fn a_region_forms_by_itself_beside_nodes_without_records_and_only_these_close_the_way_back() {
+fn a_region_forms_by_itself_beside_nodes_without_records() {
     run(async || {
         let cluster = start(4).await?;
         for node in cluster.nodes() {
@@ -101,14 +97,7 @@ fn a_region_forms_by_itself_beside_nodes_without_records_and_only_these_close_th
             set_key(node, "regions.east.initial_voters", None)?;
         }
         cluster.restart("east").await?;
-        assert_eq!(
-            format_of(cluster.node("east", 3)).await.as_deref(),
-            Some("5")
-        );
-
-        let plain = TestCluster::start(&[("west", 2)], |node| node).await?;
-        sleep(3 * SECOND).await;
-        assert_eq!(format_of(plain.node("west", 0)).await.as_deref(), Some("4"));
+        cluster.settle().await?;
         Ok(())
     });
 }

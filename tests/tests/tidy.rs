@@ -8,6 +8,8 @@
 mod checks;
 #[path = "tidy/layers.rs"]
 mod layers;
+#[path = "tidy/packages.rs"]
+mod packages;
 #[path = "tidy/past.rs"]
 mod past;
 #[path = "tidy/rules.rs"]
@@ -19,9 +21,7 @@ mod sources;
 #[path = "tidy/type_names.rs"]
 mod type_names;
 
-use std::fs;
-
-use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
+use sources::{Rule, allows, keeps, read, sources};
 
 /// No file is longer.
 const LINES_MAX: usize = 500;
@@ -94,6 +94,8 @@ fn the_framework_never_mentions_a_region() {
 fn what_decides_reads_no_clock_and_does_nothing() {
     let rule: Rule = |source| {
         let is_pure = PURE.iter().any(|place| source.is_in(place))
+            // For tests of upgrades, it reads a variable.
+            && !source.is_in("regions/protocol/src/format")
             && !source.is_in("regions/src/singleton/driver")
             && source.is_published_code();
         let acts = [
@@ -426,87 +428,4 @@ fn nothing_is_left_for_later_in_the_code() {
             ("macros/src/x.rs", concat!("dbg", "!(a);")),
         ],
     );
-}
-
-/// Returns the dependencies of a manifest, under any heading.
-fn dependencies(manifest: &str) -> Vec<&str> {
-    let mut is_list = false;
-    let mut names = Vec::new();
-    for line in manifest.lines() {
-        if line.starts_with('[') {
-            is_list = line.trim_end_matches(']').ends_with("dependencies");
-        } else if is_list {
-            names.extend(
-                line.split(['.', ' ', '='])
-                    .next()
-                    .filter(|name| !name.is_empty()),
-            );
-        }
-    }
-    names
-}
-
-/// The dependencies that point back: macros <- framework <- protocol <- regions <- the rest.
-fn back_arrows<'a>(package: &str, manifest: &'a str) -> Vec<&'a str> {
-    let order = [
-        "quorate-macros",
-        "quorate",
-        "quorate-protocol",
-        "quorate-regions",
-    ];
-    let below = PUBLISHED
-        .iter()
-        .position(|name| *name == package)
-        .unwrap_or(order.len());
-    let ours =
-        |name: &&str| name.starts_with("quorate") || *name == "rigs" || PACKAGES.contains(name);
-    dependencies(manifest)
-        .into_iter()
-        .filter(ours)
-        .filter(|name| below < order.len() && !order[..below].contains(name))
-        .collect()
-}
-
-#[test]
-fn packages_depend_in_one_direction() {
-    let on = |name: &str| format!("[dependencies]\n{name}.workspace = true\n");
-    assert_eq!(
-        back_arrows("framework", &on("quorate-regions")),
-        ["quorate-regions"]
-    );
-    assert_eq!(
-        back_arrows("macros", "[dev-dependencies]\nquorate = { path = \"x\" }\n"),
-        ["quorate"]
-    );
-    assert_eq!(back_arrows("regions", &on("examples")), ["examples"]);
-    assert_eq!(back_arrows("regions", &on("quorate")), [""; 0]);
-    for package in PACKAGES.into_iter().chain(["regions/protocol"]) {
-        let manifest = read(&format!("{package}/Cargo.toml"));
-        assert!(!dependencies(&manifest).is_empty(), "{package}");
-        assert_eq!(back_arrows(package, &manifest), [""; 0], "{package}");
-    }
-}
-
-#[test]
-fn no_library_or_program_is_a_benchmark() {
-    // Else `cargo bench -- --save-baseline x` would hand criterion's arguments to them.
-    for package in PACKAGES
-        .into_iter()
-        .chain(["regions/protocol", "tests/rigs"])
-    {
-        let folder = root().join(package);
-        let mut targets = usize::from(folder.join("src/lib.rs").is_file())
-            + usize::from(folder.join("src/main.rs").is_file());
-        targets += fs::read_dir(folder.join("src/bin")).map_or(0, Iterator::count);
-        assert!(targets > 0 || package == "examples", "{package}");
-        let manifest = read(&format!("{package}/Cargo.toml"));
-        assert_eq!(
-            manifest
-                .lines()
-                .filter(|line| *line == "bench = false")
-                .count(),
-            targets,
-            "{package}"
-        );
-    }
 }

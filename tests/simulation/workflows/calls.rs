@@ -127,7 +127,7 @@ fn a_compensation_that_fails_stalls_the_workflow_until_it_succeeds() {
 }
 
 #[test]
-fn a_plain_actor_gets_the_reply_of_its_call_and_only_that_brings_format_6() {
+fn a_plain_actor_gets_the_reply_of_its_call() {
     run(async || {
         let cluster = one_node(program).await?;
         let node = only(&cluster);
@@ -135,21 +135,13 @@ fn a_plain_actor_gets_the_reply_of_its_call_and_only_that_brings_format_6() {
             node.keyed(WALLETS).get("ann"),
             node.keyed(WALLETS).get("bob"),
         );
-        let format = async || {
-            let nodes = command(node, "nodes").await;
-            nodes.split_whitespace().nth(3).map(str::to_owned)
-        };
         bob.credit(10).await?;
-        assert_eq!(format().await.as_deref(), Some("4"));
         ann.collect("bob", 7).await?;
         ann.collect("bob", 7).await?;
         cluster
             .until(async || ann.balance().await == Ok(1_007))
             .await?;
         assert_eq!(bob.balance().await?, 3);
-        cluster
-            .until(async || format().await.as_deref() == Some("6"))
-            .await?;
 
         FLAW.set(Flaw::LargeReply);
         ann.ask_flawed("bob").await?;

@@ -33,7 +33,7 @@ fn tables_idempotency_keys_and_unsent_messages_open() {
 }
 
 #[test]
-#[ignore = "old messages wait up to a minute for their next attempt: .ci/run upgrade"]
+#[ignore = "old messages wait up to a minute for their next attempt: .ci/run old-data"]
 fn each_unsent_message_arrives_once() {
     with_stored_node(Duration::ZERO, async |node, _| {
         // No call has started the keyed senders yet, so the holder must find their messages.

@@ -253,6 +253,11 @@ fn input_beyond_the_limits_is_refused() {
         (
             "json",
             r#"{"\u0024serde_json::private::RawValue":"[[]]"}"#.to_owned(),
+            "RawValue",
+        ),
+        (
+            "json",
+            r#"{"$serde_json::private::Number":"1"}"#.to_owned(),
             "begins with",
         ),
         (

@@ -304,12 +304,12 @@ fn initial_voters_are_as_many_as_vote() {
 #[test]
 fn a_lease_must_outlast_the_loss_of_a_region_s_leader() {
     assert_eq!(
-        problems_of(&format!("timings = {{ lease = '3885ms' }}\n{GOOD}")),
-        "regions.toml:1:21: timings.lease: a lease of 3885ms cannot survive the loss of a region's Raft leader: \
-         lease >= 16/7 * (election_max 1200ms + heartbeat 100ms + stop_budget 400ms) does not hold; \
-         write instead: lease = \"3886ms\" or longer, or shorter elections"
+        problems_of(&format!("timings = {{ lease = '3999ms' }}\n{GOOD}")),
+        "regions.toml:1:21: timings.lease: a lease of 3999ms cannot survive the loss of a region's Raft leader: \
+         lease >= 16/7 * (election_max 1150ms + heartbeat 200ms + stop_budget 400ms) does not hold; \
+         write instead: lease = \"4s\" or longer, or shorter elections"
     );
-    let just_enough = format!("timings = {{ lease = '3886ms' }}\n{GOOD}");
+    let just_enough = format!("timings = {{ lease = '4s' }}\n{GOOD}");
     Config::parse(&just_enough, "regions.toml")
         .expect("the shortest lease that is offered is accepted");
     let faster = format!(
@@ -332,8 +332,8 @@ fn a_violated_relation_is_reported_at_the_key_that_is_set() {
     assert_eq!(
         start("stop_budget = '1s'"),
         "regions.toml:1:27: timings.stop_budget: a lease of 4s cannot survive the loss of a region's Raft leader: \
-         lease >= 16/7 * (election_max 1200ms + heartbeat 100ms + stop_budget 1s) does not hold; \
-         write instead: lease = \"5258ms\" or longer, or shorter elections"
+         lease >= 16/7 * (election_max 1150ms + heartbeat 200ms + stop_budget 1s) does not hold; \
+         write instead: lease = \"5372ms\" or longer, or shorter elections"
     );
     assert_eq!(
         start(
@@ -355,13 +355,13 @@ fn a_violated_relation_is_reported_at_the_key_that_is_set() {
     );
     assert_eq!(
         start("election_min = '250ms'"),
-        "regions.toml:1:28: timings.election_min: 250ms is shorter than three heartbeats of 100ms: \
-         one late heartbeat would start an election; write instead: \"300ms\" or longer"
+        "regions.toml:1:28: timings.election_min: 250ms is shorter than three heartbeats of 200ms: \
+         one late heartbeat would start an election; write instead: \"600ms\" or longer"
     );
     assert_eq!(
         start("election_max = '500ms'"),
-        "regions.toml:1:28: timings.election_max: 500ms is too close to election_min, 400ms: \
-         voters would start elections at the same time; write instead: \"600ms\" or longer"
+        "regions.toml:1:28: timings.election_max: 500ms is too close to election_min, 600ms: \
+         voters would start elections at the same time; write instead: \"900ms\" or longer"
     );
     assert_eq!(
         start("clock_drift_ppm = 0"),

@@ -84,9 +84,9 @@ async fn a_session_may_do_what_its_certificate_allows() {
     let (cluster, addr) = node(dir.path(), &authority).await;
 
     // A program outside of the cluster finds the actors that have a name, and nothing else.
-    let app = connect(addr, &authority, "tool.internal", "tool", "app").await;
+    let app = connect(addr, &authority, "b.east.internal", "tool", "app").await;
     let greeter = app
-        .expect("everybody with a certificate")
+        .expect("it has the certificate of a node")
         .lookup(GREETER)
         .await;
     let greeting = greeter.expect("it has a name").greet().await;
@@ -95,6 +95,8 @@ async fn a_session_may_do_what_its_certificate_allows() {
         Err(error @ ConnectError::Refused { .. }) => error.to_string(),
         other => panic!("expected `Refused`: {other:?}"),
     };
+    let unlisted = refused(connect(addr, &authority, "tool.internal", "tool", "app").await);
+    assert!(unlisted.contains("has no role"), "{unlisted}");
     for system in ["store", "lease"] {
         let denied = refused(connect(addr, &authority, "tool.internal", "tool", system).await);
         assert!(

@@ -257,6 +257,8 @@ async fn requests_that_change_the_cluster_need_the_setting_and_the_token() {
         (!is_there).then_some(())
     })
     .await;
+    let forced = ask("/drain?node=south/n1&force=true", Some("secret")).await;
+    assert_eq!(forced, (200, "drained".to_owned()));
     drop(nodes);
 }
 

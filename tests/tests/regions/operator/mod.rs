@@ -225,6 +225,7 @@ fn the_command_hands_singletons_over_and_drains_nodes() {
             (&["hand-off", "sums", "west"], Exit::Problem, "\"sums\""),
             (&["plan", "--without", "north"], Exit::Problem, "\"north\""),
             (&["statu"], Exit::Usage, "status"),
+            (&["status", "--watc"], Exit::Usage, "--watch"),
         ] {
             let (found, output) = quorate(&file, arguments).await;
             assert_eq!(found, outcome, "{arguments:?}: {output}");

@@ -101,7 +101,14 @@ async fn the_command_shows_amounts_late_reminders_keys_and_states() {
         let (_, text) = get(admin, "/records", None).await?;
         let answer: Value = serde_json::from_str(&text).ok()?;
         let (notes, disks) = (&answer["names"][0], answer["disks"].as_array()?);
-        (notes["records"] == 4 && notes["due"] == 1 && notes["late"] == 1 && disks.len() == 3)
+        let of_name = ["bytes", "undeliverable", "silent_shards"].map(|it| &notes[it]);
+        let of_disk = ["used_bytes", "room_bytes", "percent"].map(|it| &answer["disks"][0][it]);
+        let has_numbers = of_name.into_iter().chain(of_disk).all(Value::is_u64);
+        (has_numbers
+            && notes["records"] == 4
+            && notes["due"] == 1
+            && notes["late"] == 1
+            && disks.len() == 3)
             .then_some(())
     })
     .await;

@@ -122,8 +122,7 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
 
     let mut nodes = [0, 1, 2].map(|node| Some(Node::start(&config(node), false)));
     for node in nodes.iter_mut().flatten() {
-        // A new group begins with version 1, until its voters have answered.
-        while node.next_format().await != "4" {}
+        assert_eq!(node.next_format().await, "6");
     }
     let own = Config::parse(&config(0), "test.toml").expect("the configuration is good");
     let client = Client::connect(own).await.expect("a node answers");
@@ -133,13 +132,12 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
 
     for node in [0, 1, 2] {
         let old = nodes[node].take().expect("each node is upgraded once");
-        // A leader of the later release changes to version 6, which this release knows too.
         let formats = old.leave().await;
         assert!(formats.iter().all(|it| it == "6"), "{formats:?}");
         let mut new = Node::start(&config(node), true);
         let is_last = node == 2;
         if !is_last {
-            assert!(matches!(&*new.next_format().await, "4" | "6"));
+            assert_eq!(new.next_format().await, "6");
         }
         call().await.expect("the singleton runs on");
         nodes[node] = Some(new);

@@ -16,7 +16,7 @@ fn an_unknown_key_is_shown_with_the_keys_that_there_are() {
     assert_eq!(
         problems_with("lock_delay = \"10s\"", "colour = \"red\""),
         "regions.toml:28:1: singletons.billing.colour: no such key; write instead: \
-         one of scope, home, failback, lock_delay, overrun, store, databases, failback_after, places, unplaced"
+         one of scope, home, failback, lock_delay, overrun, failback_after, places, unplaced, store, databases"
     );
     assert_eq!(
         problems_with("[cluster]", "[clutser]\nx = 1\n[cluster]"),
