@@ -230,8 +230,8 @@ mod system;
 #[cfg(feature = "test-util")]
 pub mod testing;
 pub mod trace;
-#[cfg(feature = "test-util")]
 mod upgrade;
+#[cfg(feature = "test-util")]
 mod world;
 
 pub use quorate_macros::{actor, message, supervisor};

@@ -169,6 +169,11 @@ pub use crate::header::policy::Policy;
 pub use crate::remote::node_table::NodeFinder;
 pub use crate::remote::refs::ActorAddress;
 pub use crate::remote::transport::peer_check::SessionTerms;
+#[cfg(feature = "test-util")]
+pub use crate::remote::wire::{
+    frame::{FrameHeader, HEADER_BYTES},
+    handshake::Hello,
+};
 pub use crate::storage::{ClockFuture, WallClock};
 
 // The texts of errors.

@@ -100,7 +100,7 @@ mod streams;
 pub(crate) mod tick;
 pub(crate) mod transport;
 #[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
-mod wire;
+pub(crate) mod wire;
 pub use self::connect::{ConnectError, ConnectOptions};
 pub use self::driver::busy_poll::BUSY_POLL;
 pub use self::driver::open_session::{CLOSE_TIMEOUT, FLUSH_TIMEOUT};
@@ -114,6 +114,11 @@ pub use self::transport::tls::{Pem, Tls, TlsError};
 pub use self::wire::frame::{ARCHIVE_BYTES_MAX, DETAIL_BYTES_MAX, NAME_BYTES_MAX};
 pub use self::wire::handshake::{HelloError, LABEL_BYTES_MAX};
 pub use self::wire::outgoing::{ANSWER_BYTES_MAX, OUTGOING_BYTES_MAX};
+#[cfg(not(feature = "mutations"))]
+use self::{
+    protocol::session,
+    wire::{code, frame, handshake, incoming},
+};
 // The tests of the repository speak the protocol themselves.
 #[cfg(feature = "mutations")]
 #[doc(hidden)]

@@ -312,8 +312,7 @@ impl ClusterTime {
             && !Mutation::AsksNoHearsay.is_planted()
     }
 
-    /// Asks a node for the clocks that it has heard, and records them. Errors are ignored, because
-    /// a node of an earlier release does not know this request.
+    /// Asks a node for the clocks that it has heard, and records them.
     async fn ask_for_hearsay(&self, voter: &ActorRef<Voter>) {
         let asked = self.elapsed();
         if let Ok(clocks) = voter.heard_clocks().timeout(ASK_TIMEOUT).await

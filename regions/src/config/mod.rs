@@ -95,11 +95,14 @@ pub(crate) use self::nearest::nearest;
 pub use self::problem::ConfigError;
 use self::problem::{Origin, Problems};
 use self::problem_kind::ProblemKind;
-pub(crate) use self::schema::{
-    AdminConfig, ArchiveConfig, DiscoveryConfig, PostgresConfig, RegionConfig, SingletonConfig,
-    TlsConfig,
-};
+#[cfg(feature = "admin")]
+pub(crate) use self::schema::AdminConfig;
+#[cfg(feature = "cli")]
+pub(crate) use self::schema::ArchiveConfig;
 pub use self::schema::{ClusterConfig, NodeConfig};
+pub(crate) use self::schema::{
+    DiscoveryConfig, PostgresConfig, RegionConfig, SingletonConfig, TlsConfig,
+};
 pub(crate) use self::section::RegionSection;
 #[cfg(test)]
 pub(crate) use self::section::StoredMethod;

@@ -39,13 +39,17 @@ use tokio::task::AbortHandle;
 
 use crate::config::{DiscoveryConfig, RegionName};
 
+#[cfg(feature = "mutations")]
 pub use self::cache::{
     CONTACTS_MAX, EMPTY_REFRESH_MAX, FORGET_AFTER, REFRESH_MAX, REFRESH_MIN, RETRY_MAX, RETRY_MIN,
     UNLIST_AFTER_MIN, UNLIST_REFRESHES,
 };
 use self::cache::{Cache, DiscoveryEvent, Lookup};
-pub use self::contact::{Contact, Contacts};
+#[cfg(feature = "mutations")]
+pub use self::contact::Contact;
+pub use self::contact::Contacts;
 use self::dns::{DnsQuery, Records};
+#[cfg(feature = "mutations")]
 pub use self::error::DiscoveryError;
 
 /// The running discovery of one region's nodes. Dropping it stops the lookups.
@@ -92,6 +96,7 @@ impl Discovery {
 
     /// Requests a lookup before the TTL has passed, for example when no node can be reached.
     /// Frequent calls are harmless: two lookups are at least [`RETRY_MIN`] apart.
+    #[cfg(feature = "mutations")]
     pub fn refresh(&self) {
         self.methods
             .iter()

@@ -199,8 +199,8 @@ impl GroupReceiver {
 mod tests {
     use super::*;
 
-    /// Nodes of earlier releases send these messages, so their shapes must never change. For a new
-    /// message, add a new method.
+    /// Nodes of the previous release send these messages, so their shapes must not change. For a
+    /// new message, add a new method.
     #[test]
     fn the_messages_keep_their_shapes() {
         let methods = GroupReceiver::WIRE.expect("other nodes call it").methods;

@@ -20,8 +20,8 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// for the shard's name (P4).
     fn first_database(&self) -> Storing<Option<StoreName>>;
 
-    /// Returns the store for a shard without a marker, if `first_database` has chosen none. Waits
-    /// until the regions write format 2. All shards of a name get the same store.
+    /// Returns the store for a shard without a marker, if `first_database` has chosen none. It
+    /// waits for the first shard of the name, so that all shards get the same store.
     fn first_store(&self) -> Task<StoreName>;
 
     /// Returns the reason why `first_store` does not complete.

@@ -6,9 +6,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver as _;
-use openraft::errors::{Fatal, LinearizableReadError, RaftError};
+use openraft::errors::{Fatal, RaftError};
 use quorate::host::{Mutex, erased};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -82,6 +81,7 @@ impl Replica {
     /// # Errors
     ///
     /// [`StartError`]. The directory is closed, and its contents are unchanged.
+    #[cfg(feature = "mutations")]
     pub async fn start(
         dir: DataDir,
         timing: RaftTiming,
@@ -325,6 +325,7 @@ impl Replica {
 
     /// Returns the time since all pages of the files were last found intact, at the start or by the
     /// scrub, which rereads the files in the background.
+    #[cfg(feature = "admin")]
     pub fn unchecked_for(&self) -> Duration {
         self.inner.writer.health().unchecked_for()
     }
@@ -335,6 +336,7 @@ impl Replica {
     }
 
     /// Returns the id of this replica.
+    #[cfg(feature = "mutations")]
     pub fn id(&self) -> RaftId {
         self.inner.id
     }
@@ -423,7 +425,11 @@ impl Replica {
     /// # Errors
     ///
     /// [`RaftGroupError`]; nothing changed.
+    #[cfg(feature = "mutations")]
     pub async fn ensure_linearizable(&self, timeout: Duration) -> Result<(), RaftGroupError> {
+        use openraft::ReadPolicy;
+        use openraft::errors::LinearizableReadError;
+
         let raft = &self.inner.raft;
         match tokio::time::timeout(timeout, raft.ensure_linearizable(ReadPolicy::ReadIndex)).await {
             Ok(Ok(_)) => Ok(()),

@@ -39,6 +39,7 @@ mod doubts;
 mod error;
 mod formats;
 mod handle;
+#[cfg(feature = "mutations")]
 mod memory_network;
 mod raft;
 mod region_state;
@@ -57,13 +58,21 @@ pub(crate) use self::disk::{CheckedDir, Damage, DamagedDir, DirPlace, private_fi
 pub use self::disk::{DataDir, DataDirOwner};
 pub(crate) use self::doubts::KnownDoubts;
 pub use self::error::{OpenError, ProposeError, RaftGroupError, StartError};
-pub use self::memory_network::MemoryNetwork;
 pub(crate) use self::raft::Freed;
-pub use self::settings::{RaftTiming, RaftTimingError, SNAPSHOT_EVERY};
+pub use self::settings::RaftTiming;
 pub use self::status::ReplicaStatus;
-pub use self::transport::{RPC_BYTES_MAX, RaftTransport, RpcFuture, RpcKind, TransportError};
+pub use self::transport::{RaftTransport, RpcFuture, RpcKind, TransportError};
+#[cfg(feature = "admin")]
 pub use disk::DiskRoom;
-pub use handle::{Replica, ReplicaClock};
+pub use handle::Replica;
 pub use requests::{ENTRY_BYTES_MAX, PROPOSALS_MAX};
 pub(crate) use transport::transfer_time;
 pub use voter_changes::Admission;
+// Only the tests of the repository name these.
+#[cfg(feature = "mutations")]
+pub use {
+    handle::ReplicaClock,
+    memory_network::MemoryNetwork,
+    settings::{RaftTimingError, SNAPSHOT_EVERY},
+    transport::RPC_BYTES_MAX,
+};

@@ -355,8 +355,10 @@ impl RemoteRegion {
     /// Returns the newest format version that both this node and the region can decode; `None`
     /// before the region's first answer.
     pub(crate) fn format(&self) -> Option<FormatVersion> {
-        let number = self.version.load(Ordering::Relaxed);
-        (number > 0).then(|| FormatVersion::common(number))
+        match self.version.load(Ordering::Relaxed) {
+            0 => None,
+            number => Some(FormatVersion::common(number)),
+        }
     }
 
     /// Returns the format version of the next request.

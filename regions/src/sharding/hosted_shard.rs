@@ -81,8 +81,7 @@ impl SingletonHost for HostedShard {
     }
 
     fn needs_store(&self) -> bool {
-        // A shard saves a state of its own: the marker that names the store of its records, or, in
-        // format 1, the map with the data of all keys.
+        // A shard saves a state of its own: the marker that names the store of its records.
         self.can_host()
     }
 

@@ -16,8 +16,7 @@ use std::time::Duration;
 
 use quorate::host::erased;
 use quorate::host::world::{LinkQuality, SimulatedHost};
-use quorate::remote::frame::{FrameHeader, HEADER_BYTES};
-use quorate::remote::handshake::Hello;
+use quorate::host::{FrameHeader, HEADER_BYTES, Hello};
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;

@@ -146,7 +146,7 @@ pub enum CallError {
     )]
     TooOld,
     /// The actor already remembers 1,000 idempotency keys. This limit applies only with a
-    /// `StateStore` of your own, or while the cluster has nodes of an earlier release. Not handled.
+    /// `StateStore` of your own. Not handled.
     #[error(
         "the actor keeps the keys of 1,000 requests, and its store takes no further one; \
                  spread the requests over more actors"

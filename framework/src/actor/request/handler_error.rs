@@ -212,7 +212,7 @@ mod tests {
         assert_eq!(busy.status(), 503);
         assert_eq!(busy.headers()["retry-after"], "1");
         assert!(!timeout.headers().contains_key("retry-after"));
-        let wrapped = HandlerError::from(crate::Error::from(CallError::Busy));
+        let wrapped = HandlerError::from(std::io::Error::other(CallError::Busy));
         assert!(wrapped.is_busy());
     }
 }

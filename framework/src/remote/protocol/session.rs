@@ -212,6 +212,7 @@ impl<H: Handles> Session<H> {
 
     /// Notes that the driver is not reading for a while, so that the silence is not blamed on the
     /// peer. Returns a sign of life if one is due.
+    #[cfg(feature = "mutations")]
     pub fn handle_pause(&mut self, now: Instant) -> Option<Frame> {
         self.handle_bytes(now);
         self.sign_of_life(now)
@@ -300,6 +301,7 @@ impl<H: Handles> Session<H> {
     }
 
     /// Returns what the driver must do at `now` for the heartbeat.
+    #[cfg(feature = "mutations")]
     pub fn handle_timeout(&mut self, now: Instant) -> Pulse {
         self.handle_timeout_with(now, None)
     }

@@ -13,7 +13,7 @@ use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::exit::ExitReason;
 use crate::storage::SaveError;
 
-/// The value of [`refusal::FULL`] for an overloaded node. Earlier releases ignore the value.
+/// The value of [`refusal::FULL`] for an overloaded node.
 const BUSY: u64 = 1;
 
 /// Returns the refusal of a call, or of a cast when `request` is 0.

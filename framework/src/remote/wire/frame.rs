@@ -17,10 +17,11 @@ use super::header::{
     u32_at,
 };
 pub use super::header::{
-    ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, CONTROL_BYTES_MAX, DETAIL_BYTES_MAX, FRAME_ALIGN,
-    FrameError, FrameHeader, HEADER_BYTES, Kind, NAME_BYTES_MAX, REPLY_HEAD_BYTES,
-    REQUEST_HEAD_BYTES, TRACE_BYTES, padded_bytes,
+    ARCHIVE_BYTES_MAX, DETAIL_BYTES_MAX, FRAME_ALIGN, FrameError, FrameHeader, HEADER_BYTES, Kind,
+    NAME_BYTES_MAX, REPLY_HEAD_BYTES, REQUEST_HEAD_BYTES, TRACE_BYTES, padded_bytes,
 };
+#[cfg(feature = "mutations")]
+pub use super::header::{BODY_BYTES_MAX, CONTROL_BYTES_MAX};
 use crate::trace::TraceParent;
 
 /// The head of a call or a cast.

@@ -163,6 +163,7 @@ impl Incoming {
     }
 
     /// Returns the bytes that are reserved for frames that have not arrived whole.
+    #[cfg(feature = "mutations")]
     pub fn reserved_bytes(&self) -> usize {
         self.buffer.capacity()
     }

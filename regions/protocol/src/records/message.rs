@@ -126,7 +126,7 @@ pub enum ShardOp {
     /// Raises the floors of buckets, after all their rows are imported. Without floors, it raises
     /// only the fence. Only a region that recovers (K5) or settles (K6) accepts it.
     ImportFloors(BTreeMap<u8, SaveLabel>),
-    /// Saves up to [`PAGE_KEYS_MAX`] records, each as by `Save`. Needs format 4.
+    /// Saves up to [`PAGE_KEYS_MAX`] records, each as by `Save`.
     SaveMany(Vec<KeySave>),
 }
 
@@ -159,11 +159,11 @@ pub enum ShardRead {
         /// An earlier time, by which reminders count as late.
         late_by: WallTime,
     },
-    /// Asks for the records of these keys. Needs format 4.
+    /// Asks for the records of these keys.
     LoadMany(Vec<String>),
-    /// Asks for the first rows of a range. Needs format 4.
+    /// Asks for the first rows of a range.
     Range(KeyRange),
-    /// Asks whether the region was added and still imports its records. Needs format 4.
+    /// Asks whether the region was added and still imports its records.
     IsNew,
 }
 

@@ -42,7 +42,6 @@ pub use record::{
     ShardTotals, Versioned, WallTime, bucket_of,
 };
 pub use region::RecordRegion;
-#[cfg(feature = "mutations")]
 pub use rows::ShardRows;
 pub use table::directed;
 pub use table::{MemoryTable, RowIter, RowKey, RowTable, RowTableMut};

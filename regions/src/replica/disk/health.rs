@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate::host::{DamagedPage, Mutex};
 use tokio::sync::watch;
@@ -105,7 +105,8 @@ impl DiskHealth {
     }
 
     /// Returns the time since all pages were last found intact.
-    pub(in super::super) fn unchecked_for(&self) -> Duration {
+    #[cfg(feature = "admin")]
+    pub(in super::super) fn unchecked_for(&self) -> std::time::Duration {
         self.checked_at.lock().elapsed()
     }
 

@@ -94,6 +94,7 @@ impl DataDir {
     ///
     /// [`OpenError`] says what is wrong with the directory and what to do. A file that has data is
     /// not changed.
+    #[cfg(feature = "mutations")]
     pub fn open(path: impl AsRef<Path>, owner: DataDirOwner) -> Result<Self, OpenError> {
         Self::open_as(ProcessId(0), path, owner)
     }

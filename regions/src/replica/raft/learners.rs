@@ -97,8 +97,8 @@ impl LearnerPace {
     pub(in super::super) fn new(timing: &RaftTiming, urgent: UrgentEntries) -> Self {
         Self {
             origin: Instant::now(),
-            // A learner of an earlier release believes that it has no leader after a silence of
-            // twice `election_max`, so a round must be shorter than that.
+            // A learner may believe that it has no leader after a silence of twice `election_max`,
+            // so a round must be shorter than that.
             round: (timing.election_max * 3 / 2).min(ROUND_MAX),
             urgent,
             status: OnceLock::new(),

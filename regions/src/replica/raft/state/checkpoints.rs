@@ -2,8 +2,7 @@
 //!
 //! A *checkpoint* is such a write, and also serves as openraft's snapshot. It is taken when
 //! openraft asks for a snapshot, and when the *weight* of the changed rows (the memory that they
-//! take) is too high. A region without records keeps its checkpoint in `quorate.redb`, where a
-//! release with format 1 finds it.
+//! take) is too high. A region without records keeps its checkpoint in `quorate.redb`.
 
 use std::io;
 use std::sync::Arc;
