@@ -35,13 +35,16 @@ pub enum Error {
     #[error("{}", PrivateText(.0))]
     Remote(Arc<str>),
     /// The system was shut down, but the handlers of these actors do not yield and still run.
-    #[error("the system was shut down, but some handlers do not yield and still run:{}", listed(.0))]
+    #[error(
+        "the system was shut down, but some handlers do not yield and still run:{}",
+        listed(.0)
+    )]
     Stuck(Vec<UncleanExit>),
     /// A handler asked to wait for the shutdown of its own system, and so would have waited for
     /// itself. The shutdown has begun, and ends after the handler has returned.
     #[error(
-        "the shutdown has begun, but a handler cannot wait for the end of its own system: \
-                 return from the handler, and wait for the shutdown in `main`"
+        "the shutdown has begun, but a handler cannot wait for the end of its own system: return \
+         from the handler, and wait for the shutdown in `main`"
     )]
     SelfWait,
     /// An entry of a table was not read.

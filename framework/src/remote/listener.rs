@@ -134,8 +134,11 @@ impl ListenOptions {
 #[non_exhaustive]
 pub enum BindError {
     /// The address can be reached from other machines, and the listener has no certificates.
-    #[error("{} can be reached from other machines, so the listener needs certificates; give it some by \
-                 `ListenOptions::tls`, or listen on a loopback address (127.0.0.1 or ::1)", PrivateText(.addr))]
+    #[error(
+        "{} can be reached from other machines, so the listener needs certificates; give it some \
+         by `ListenOptions::tls`, or listen on a loopback address (127.0.0.1 or ::1)",
+        PrivateText(.addr)
+    )]
     NotLoopback {
         /// The address.
         addr: SocketAddr,

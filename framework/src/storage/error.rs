@@ -11,7 +11,8 @@ pub enum SaveError {
     InDoubt,
     /// The state, a value of a table, or the changes of one save exceed this number of bytes.
     #[error(
-        "nothing was saved: the state, a value of a table, or the sum of the changes is larger than {0} bytes"
+        "nothing was saved: the state, a value of a table, or the sum of the changes is larger \
+         than {0} bytes"
     )]
     TooLarge(u64),
     /// The store is full.

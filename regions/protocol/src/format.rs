@@ -98,7 +98,12 @@ pub const NEXT_FORMAT_VAR: &str = "QUORATE_TEST_NEXT_FORMAT";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
     /// The value has a version with this number, which this build does not know.
-    #[error("its format has version {}, and this release reads {} to {}", .0, FormatVersion::OLDEST, FormatVersion::newest())]
+    #[error(
+        "its format has version {}, and this release reads {} to {}",
+        .0,
+        FormatVersion::OLDEST,
+        FormatVersion::newest()
+    )]
     OtherVersion(u16),
     /// The bytes are no value of the expected type.
     #[error("it cannot be decoded")]

@@ -25,21 +25,32 @@ pub enum CertificatesError {
     #[error("{}, which [tls] or --credential names, cannot be read: {}", .0.display(), .1)]
     Read(PathBuf, #[source] io::Error),
     /// All users of the machine can read the file.
-    #[error("{path} can be read by all users of this machine; run `chmod o= {path}`, or mount it with mode 0440", path = .0.display())]
+    #[error(
+        "{path} can be read by all users of this machine; run `chmod o= {path}`, or mount it with \
+         mode 0440",
+        path = .0.display()
+    )]
     Public(PathBuf),
     /// The file has no secret at all.
     #[error("{} has no secret", .0.display())]
     NoSecret(PathBuf),
     /// The line with this number, counted from 1, is not a valid secret.
-    #[error("line {} of {} is no secret, and the file is no credential; the page `certificates` of the \
-                 documentation says how to make a secret, and `quorate issue` makes a credential", .1, .0.display())]
+    #[error(
+        "line {} of {} is no secret, and the file is no credential; the page `certificates` of \
+         the documentation says how to make a secret, and `quorate issue` makes a credential",
+        .1,
+        .0.display()
+    )]
     Secret(PathBuf, usize),
     /// The certificates cannot be used.
     #[error("{0}")]
     Tls(#[source] TlsError),
     /// The file has a credential where the secret is needed.
-    #[error("{} is a credential; only the secret lets a node run or issues credentials, so set \
-                 tls.secret_file, and no tls.credential_file", .0.display())]
+    #[error(
+        "{} is a credential; only the secret lets a node run or issues credentials, so set \
+         tls.secret_file, and no tls.credential_file",
+        .0.display()
+    )]
     Credential(PathBuf),
 }
 

@@ -81,12 +81,14 @@ pub enum JoinError {
     Postgres(String),
     /// The configuration has a `store` for the singleton with this name.
     #[error(
-        "only keyed actors and cluster supervisors have a store; remove `store` from [singletons.{0}], or `databases`"
+        "only keyed actors and cluster supervisors have a store; remove `store` from \
+         [singletons.{0}], or `databases`"
     )]
     StoreOfSingleton(&'static str),
     /// The spec of the singleton with this name has `forget_after`.
     #[error(
-        "only the state of keyed actors has a lifetime; remove `forget_after` from the spec of the singleton {0}"
+        "only the state of keyed actors has a lifetime; remove `forget_after` from the spec of \
+         the singleton {0}"
     )]
     LifetimeOfSingleton(&'static str),
     /// The operating system did not start a thread.
@@ -108,7 +110,8 @@ pub enum JoinError {
     Timing(#[source] TimingError),
     /// An internal thread has ended because of a bug. The log has its panic.
     #[error(
-        "an internal thread of the node has ended because of a bug; the log has its panic, please report it"
+        "an internal thread of the node has ended because of a bug; the log has its panic, please \
+         report it"
     )]
     Stopped,
     /// The configuration does not fit the data directory, or was built by hand with a mistake.
@@ -118,11 +121,17 @@ pub enum JoinError {
     #[error("an actor of the program did not start, so the node has left: {0}")]
     Actor(#[source] quorate::StartError),
     /// The node's region was removed from the cluster, with this version of the set of regions.
-    #[error("the region {} was removed from the cluster (version {}); to add it again, empty the data directories of its nodes", .0, .1.0)]
+    #[error(
+        "the region {} was removed from the cluster (version {}); to add it again, empty the data \
+         directories of its nodes",
+        .0,
+        .1.0
+    )]
     Removed(RegionName, ConfigVersion),
     /// The configuration has `places` for the singleton with this name.
     #[error(
-        "only keyed actors and cluster supervisors have places; write `home` instead of `places` in [singletons.{0}]"
+        "only keyed actors and cluster supervisors have places; write `home` instead of `places` \
+         in [singletons.{0}]"
     )]
     PlacesOfSingleton(&'static str),
     /// This name and its place, as in `carts@eu`, are longer than 50 bytes together.
@@ -133,7 +142,8 @@ pub enum JoinError {
     /// This name had `scope = "region"`, and now has a place that is named after a region, or the
     /// reverse. One address would then lead to two actors.
     #[error(
-        "{0} cannot change between `scope = \"region\"` and a place with the name of a region, because `at` would lead to two actors; undo the change, or use another name"
+        "{0} cannot change between `scope = \"region\"` and a place with the name of a region, \
+         because `at` would lead to two actors; undo the change, or use another name"
     )]
     PlaceOrRegion(&'static str),
     /// These two names would share a lease, as `carts@eu` and `carts.at-eu` would.
@@ -151,7 +161,8 @@ pub enum JoinError {
     /// The program [confines](crate::ClusterBuilder::confine) this name or place, such as
     /// `patients@eu`, but the configuration does not. None of its data was saved.
     #[error(
-        "the program confines {0}, and the configuration does not; its section in [singletons] needs `places` and `databases`, and each of those databases needs `regions`"
+        "the program confines {0}, and the configuration does not; its section in [singletons] \
+         needs `places` and `databases`, and each of those databases needs `regions`"
     )]
     NotConfined(String),
 }

@@ -17,8 +17,11 @@ use super::settings::RaftTimingError;
 #[non_exhaustive]
 pub enum OpenError {
     /// The directory or its file cannot be created, read or written.
-    #[error("the data directory {} cannot be used: {source}; let the user that runs this node create and write it, or set \
-                 node.data_dir to another place", .path.display())]
+    #[error(
+        "the data directory {} cannot be used: {source}; let the user that runs this node create \
+         and write it, or set node.data_dir to another place",
+        .path.display()
+    )]
     NotUsable {
         /// The path of the directory.
         path: PathBuf,
@@ -26,14 +29,22 @@ pub enum OpenError {
         source: io::Error,
     },
     /// Another process has opened the directory, or this process has opened it already.
-    #[error("the data directory {} is in use by another process; stop that one, or give each node its own node.data_dir", .path.display())]
+    #[error(
+        "the data directory {} is in use by another process; stop that one, or give each node its \
+         own node.data_dir",
+        .path.display()
+    )]
     InUse {
         /// The path of the directory.
         path: PathBuf,
     },
     /// The directory belongs to another node.
-    #[error("the data directory {} belongs to the {what} {found:?}, but this node is configured with \
-                 the {what} {expected:?}; set node.data_dir to this node's own directory, or start with an empty one as a new node", .path.display())]
+    #[error(
+        "the data directory {} belongs to the {what} {found:?}, but this node is configured with \
+         the {what} {expected:?}; set node.data_dir to this node's own directory, or start with \
+         an empty one as a new node",
+        .path.display()
+    )]
     Foreign {
         /// The path of the directory.
         path: PathBuf,
@@ -45,8 +56,13 @@ pub enum OpenError {
         expected: String,
     },
     /// The directory has values in a format version that this release cannot read.
-    #[error("the data directory {} has values of format version {found}, and this release reads {} to {newest}; run the \
-                 release that wrote it, or move it away and start with an empty one: the node joins as a new one", .path.display(), FormatVersion::OLDEST)]
+    #[error(
+        "the data directory {} has values of format version {found}, and this release reads {} to \
+         {newest}; run the release that wrote it, or move it away and start with an empty one: \
+         the node joins as a new one",
+        .path.display(),
+        FormatVersion::OLDEST
+    )]
     OtherFormat {
         /// The path of the directory.
         path: PathBuf,
@@ -56,7 +72,12 @@ pub enum OpenError {
         newest: FormatVersion,
     },
     /// The contents of the directory are not valid.
-    #[error("the data directory {} is damaged ({what}); move it away and start with an empty one, and confirm the loss by `lost_group` if its region has no majority of voters without this node", .path.display())]
+    #[error(
+        "the data directory {} is damaged ({what}); move it away and start with an empty one, and \
+         confirm the loss by `lost_group` if its region has no majority of voters without this \
+         node",
+        .path.display()
+    )]
     Damaged {
         /// The path of the directory.
         path: PathBuf,

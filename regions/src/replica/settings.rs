@@ -140,8 +140,8 @@ pub enum RaftTimingError {
     HeartbeatTooShort(Duration),
     /// One lost heartbeat would start an election.
     #[error(
-        "a Raft election timeout of {election_min:?} is too short for a heartbeat of {heartbeat:?}; use at least twice the \
-                 heartbeat"
+        "a Raft election timeout of {election_min:?} is too short for a heartbeat of \
+         {heartbeat:?}; use at least twice the heartbeat"
     )]
     ElectionTooShort {
         /// The heartbeat interval.
@@ -151,7 +151,8 @@ pub enum RaftTimingError {
     },
     /// The longest election timeout is not above the shortest.
     #[error(
-        "the longest Raft election timeout, {election_max:?}, must be above the shortest, {election_min:?}"
+        "the longest Raft election timeout, {election_max:?}, must be above the shortest, \
+         {election_min:?}"
     )]
     ElectionEmpty {
         /// The shortest election timeout.

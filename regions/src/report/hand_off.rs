@@ -47,7 +47,8 @@ pub struct HandedOff {
 pub enum HandOffError {
     /// This node has no singleton of this name. Nothing changed.
     #[error(
-        "no singleton {0:?} is registered on this node; register it with `ClusterBuilder::singleton` or `follow`"
+        "no singleton {0:?} is registered on this node; register it with \
+         `ClusterBuilder::singleton` or `follow`"
     )]
     Unknown(String),
     /// The present holder is not known. Nothing changed; try again later.
@@ -56,7 +57,8 @@ pub enum HandOffError {
     /// The target region is not one of the singleton's home regions, or has no live node that can
     /// run it and read its saved state. Nothing changed.
     #[error(
-        "no live node of region {0} can run the singleton; choose one of its home regions that has a live node whose program reads its saved state"
+        "no live node of region {0} can run the singleton; choose one of its home regions that \
+         has a live node whose program reads its saved state"
     )]
     NoTarget(String),
     /// The singleton is already being handed off or stopped. This request changed nothing.
@@ -65,13 +67,15 @@ pub enum HandOffError {
     /// The target did not confirm in time that the singleton runs there. The holder may have
     /// stopped its actor; then the next node that wins the lease starts it.
     #[error(
-        "the target did not confirm the hand-off in time; see `status` for the node that runs the singleton now"
+        "the target did not confirm the hand-off in time; see `status` for the node that runs the \
+         singleton now"
     )]
     Unconfirmed,
     /// The actor was killed after its `shutdown` time, but its handler does not yield. The holder
     /// keeps the lease, and no instance runs, until the handler returns or that process ends.
     #[error(
-        "the singleton cannot stop, because a handler does not yield; restart the node that holds it"
+        "the singleton cannot stop, because a handler does not yield; restart the node that holds \
+         it"
     )]
     Stuck,
 }

@@ -13,7 +13,8 @@ use super::WAIT_MAX;
 pub enum TestClusterError {
     /// The test runs in tokio's paused time.
     #[error(
-        "tokio's time is paused, but leases, sockets and disks need real time; remove `start_paused` from this test"
+        "tokio's time is paused, but leases, sockets and disks need real time; remove \
+         `start_paused` from this test"
     )]
     PausedTime,
     /// The regions or the settings are not a valid configuration.

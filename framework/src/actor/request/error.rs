@@ -31,7 +31,10 @@ pub enum CallError {
     /// and so do the turns of the other actors. Deadlocks are detected between handlers, on one
     /// node or on several. Other nodes are asked in the last second before the deadline. If their
     /// answer is late, or the call's timeout is less than 40 ms, the error is `Timeout`.
-    #[error("no reply within the deadline, by a deadlock: the caller waits for {}, which is the caller", awaited(.chain))]
+    #[error(
+        "no reply within the deadline, by a deadlock: the caller waits for {}, which is the caller",
+        awaited(.chain)
+    )]
     Deadlock {
         /// The cycle of calls, from the one that failed to a call of the actor that gets this
         /// error.
@@ -97,8 +100,8 @@ pub enum CallError {
     /// The arguments take more than 8 MiB less 64 bytes, the most that one message carries to
     /// another node. Not sent.
     #[error(
-        "the arguments take {length} bytes or more; a message to another node carries at \
-                 most {length_max}: send the value in parts"
+        "the arguments take {length} bytes or more; a message to another node carries at most \
+         {length_max}: send the value in parts"
     )]
     TooLong {
         /// The length in bytes at which archiving stopped. The whole archive has at least as many.
@@ -110,7 +113,7 @@ pub enum CallError {
     /// another node. Handled; the reply is lost.
     #[error(
         "the reply takes {length} bytes or more; a message to another node carries at most \
-                 {length_max}: answer in parts"
+         {length_max}: answer in parts"
     )]
     ReplyTooLong {
         /// The length in bytes at which archiving stopped. The whole archive has at least as many.
@@ -126,8 +129,8 @@ pub enum CallError {
     /// A call with this [key](crate::Request::once) was handled before, and its reply was not
     /// saved. The method has not run again.
     #[error(
-        "the request was handled before, and its reply was not saved, or has another type; \
-                 an `#[autosaved]` field or `save_with_reply` saves it"
+        "the request was handled before, and its reply was not saved, or has another type; an \
+         `#[autosaved]` field or `save_with_reply` saves it"
     )]
     AlreadyHandled,
     /// An earlier call with this idempotency key had another method or other arguments. Not
@@ -141,21 +144,21 @@ pub enum CallError {
     /// keys that the actor remembers. The method has not run for this attempt, but may have run for
     /// an earlier one.
     #[error(
-        "the request is older than the keys that the actor keeps, so nobody knows whether \
-                 it was handled; look at the actor's state"
+        "the request is older than the keys that the actor keeps, so nobody knows whether it was \
+         handled; look at the actor's state"
     )]
     TooOld,
     /// The actor already remembers 1,000 idempotency keys. This limit applies only with a
     /// `StateStore` of your own. Not handled.
     #[error(
-        "the actor keeps the keys of 1,000 requests, and its store takes no further one; \
-                 spread the requests over more actors"
+        "the actor keeps the keys of 1,000 requests, and its store takes no further one; spread \
+         the requests over more actors"
     )]
     TooManyKeys,
     /// The actor has no store in which to save the idempotency key. Not handled.
     #[error(
         "the actor has no store for the key of the request; give its spec a `store` or a \
-                 `reminder_store`"
+         `reminder_store`"
     )]
     NoStore,
     /// The method has run, but its write has failed, or one of its changes could not be saved. This

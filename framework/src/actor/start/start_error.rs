@@ -31,8 +31,8 @@ pub enum StartError {
     Ignored,
     /// Another actor of the system has this name.
     #[error(
-        "the name `{0}` belongs to another actor of the system: stop that actor first, \
-                 or choose another name"
+        "the name `{0}` belongs to another actor of the system: stop that actor first, or choose \
+         another name"
     )]
     NameTaken(&'static str),
     /// Two children of one supervisor have this id.
@@ -46,13 +46,13 @@ pub enum StartError {
     /// again, or delete it.
     #[error(
         "the supervisor has a child with this id, which does not run: start it again with \
-                 `restart_child`, or delete it with `delete_child`"
+         `restart_child`, or delete it with `delete_child`"
     )]
     AlreadyPresent,
     /// The dynamic supervisor has reached its limit (OTP: max_children).
     #[error(
-        "the supervisor has reached its limit of children: raise `max_children`, or wait \
-                 until a child ends"
+        "the supervisor has reached its limit of children: raise `max_children`, or wait until a \
+         child ends"
     )]
     MaxChildren,
     /// The spec contradicts itself, or does not fit its supervisor.
@@ -75,8 +75,8 @@ pub enum StartError {
     /// An actor with a lease has called [`spawn_child`](crate::Context::spawn_child). Its child
     /// could act beside the next holder of that lease.
     #[error(
-        "an actor with a lease cannot own children, which could act beside its next \
-                 instance: use a task, a keyed actor or a cluster supervisor"
+        "an actor with a lease cannot own children, which could act beside its next instance: use \
+         a task, a keyed actor or a cluster supervisor"
     )]
     OwnerHasLease,
     /// The child of [`spawn_child`](crate::Context::spawn_child) would have more than 256 owners

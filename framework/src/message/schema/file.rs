@@ -49,8 +49,8 @@ pub(crate) struct Subject(String);
 /// A line of a schema file is not valid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "line {line} of the schema file {problem}; restore it from version control, and after \
-             a merge conflict keep the lines of both sides"
+    "line {line} of the schema file {problem}; restore it from version control, and after a merge \
+     conflict keep the lines of both sides"
 )]
 pub struct SchemaFileError {
     line: usize,

@@ -104,11 +104,20 @@ fn push_label(body: &mut Vec<u8>, label: &str) {
 pub enum HelloError {
     /// The other end's hello could not be read.
     #[error(
-        "the other end's hello could not be read; check that the address is that of a quorate listener"
+        "the other end's hello could not be read; check that the address is that of a quorate \
+         listener"
     )]
     Malformed,
     /// No protocol version is spoken by both.
-    #[error("no common protocol version: this node speaks {}..={}, the other {}..={}. Only neighbouring releases of Quorate run side by side, so upgrade by one release at a time, or stop all nodes before you start the new release", .ours.0, .ours.1, .theirs.0, .theirs.1)]
+    #[error(
+        "no common protocol version: this node speaks {}..={}, the other {}..={}. Only \
+         neighbouring releases of Quorate run side by side, so upgrade by one release at a time, \
+         or stop all nodes before you start the new release",
+        .ours.0,
+        .ours.1,
+        .theirs.0,
+        .theirs.1
+    )]
     Version {
         /// Oldest and newest here.
         ours: (u16, u16),
@@ -117,8 +126,9 @@ pub enum HelloError {
     },
     /// The archives of the two builds differ.
     #[error(
-        "the archive formats differ ({ours:08x} here, {theirs:08x} there): some dependency of one build sets rkyv's \
-                 `unaligned`, `big_endian` or `pointer_width_*` feature; build both alike"
+        "the archive formats differ ({ours:08x} here, {theirs:08x} there): some dependency of one \
+         build sets rkyv's `unaligned`, `big_endian` or `pointer_width_*` feature; build both \
+         alike"
     )]
     Format {
         /// The fingerprint here.
@@ -128,7 +138,8 @@ pub enum HelloError {
     },
     /// The other end belongs to another cluster.
     #[error(
-        "this node belongs to cluster `{ours}`, the other to `{theirs}`; check the address, or give both the same cluster name"
+        "this node belongs to cluster `{ours}`, the other to `{theirs}`; check the address, or \
+         give both the same cluster name"
     )]
     Cluster {
         /// The cluster here.
@@ -144,7 +155,8 @@ pub enum HelloError {
     },
     /// The other end is this node itself.
     #[error(
-        "the other end is this node itself (`{node}`); use local refs, or give the nodes different names"
+        "the other end is this node itself (`{node}`); use local refs, or give the nodes \
+         different names"
     )]
     SameNode {
         /// Its name.

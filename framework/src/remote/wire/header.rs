@@ -112,7 +112,8 @@ impl Kind {
 pub enum FrameError {
     /// The bytes do not begin as a frame does: the other end does not speak this protocol.
     #[error(
-        "the peer does not speak the quorate protocol (its frame begins with {found:02x?}); check the address and port"
+        "the peer does not speak the quorate protocol (its frame begins with {found:02x?}); check \
+         the address and port"
     )]
     Magic {
         /// The two bytes in place of the magic.

@@ -22,7 +22,10 @@ static ARGUMENTS: Schema = Schema::Arguments(
 /// again.
 #[quorate::message]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the effect {key:?} was given up, and {}: {reason}", if *.may_have_happened { "may have happened" } else { "has not happened" })]
+#[error(
+    "the effect {key:?} was given up, and {}: {reason}",
+    if *.may_have_happened { "may have happened" } else { "has not happened" }
+)]
 pub struct GaveUp {
     key: String,
     #[message(private)]

@@ -115,7 +115,8 @@ pub enum PoolError {
     /// All workers are lent, and the queue for them is full. Try again later, or make the pool
     /// larger.
     #[error(
-        "all workers of the pool are lent and its queue is full: try again later, or make the pool larger"
+        "all workers of the pool are lent and its queue is full: try again later, or make the \
+         pool larger"
     )]
     Busy,
     /// No worker was given back within the timeout.

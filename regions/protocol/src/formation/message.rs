@@ -142,8 +142,8 @@ pub enum Command {
 pub enum FormationProblem {
     /// The region has two groups.
     #[error(
-        "the region has two Raft groups, {one} and {other} (known at {contact}); stop the nodes of the wrong one, empty their data \
-                 directories and start them again: they join the other"
+        "the region has two Raft groups, {one} and {other} (known at {contact}); stop the nodes \
+         of the wrong one, empty their data directories and start them again: they join the other"
     )]
     TwoGroups {
         /// This node's group, or the one with the lower id.
@@ -168,8 +168,8 @@ pub enum FormationProblem {
     /// Discovery shows more contacts than the region has voters, so the choice of voters is
     /// ambiguous.
     #[error(
-        "discovery shows {found} contacts and the region has {voters} voters; name them in initial_voters, or start exactly \
-                 {voters} nodes first"
+        "discovery shows {found} contacts and the region has {voters} voters; name them in \
+         initial_voters, or start exactly {voters} nodes first"
     )]
     TooManyContacts {
         /// Number of contacts.
@@ -179,8 +179,8 @@ pub enum FormationProblem {
     },
     /// Discovery shows a program that is no node of this region.
     #[error(
-        "discovery shows {contact} as a node of this region, and that is wrong: {reason}; it is not counted; correct the \
-                 region's discovery, or the settings of that node"
+        "discovery shows {contact} as a node of this region, and that is wrong: {reason}; it is \
+         not counted; correct the region's discovery, or the settings of that node"
     )]
     Stranger {
         /// The contact.
@@ -190,8 +190,8 @@ pub enum FormationProblem {
     },
     /// A candidate is configured with different voters than this node is.
     #[error(
-        "the node {candidate} wants to form the region with other voters than this node is configured for; give both the \
-                 same voters and initial_voters"
+        "the node {candidate} wants to form the region with other voters than this node is \
+         configured for; give both the same voters and initial_voters"
     )]
     VotersDiffer {
         /// The candidate.
@@ -199,8 +199,8 @@ pub enum FormationProblem {
     },
     /// This node has made a promise to a candidate that does not answer.
     #[error(
-        "this node has promised to form the region with the node {candidate}, which does not answer; start it, with its data directory or with an empty \
-                 one"
+        "this node has promised to form the region with the node {candidate}, which does not \
+         answer; start it, with its data directory or with an empty one"
     )]
     CandidateSilent {
         /// The candidate.

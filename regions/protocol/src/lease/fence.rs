@@ -29,7 +29,11 @@ pub struct Fence {
 
 /// Error: the epoch is below the highest one that the fence has seen. The fence is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("epoch {} is outdated, because epoch {} was already seen: its holder was replaced", .offered, .highest)]
+#[error(
+    "epoch {} is outdated, because epoch {} was already seen: its holder was replaced",
+    .offered,
+    .highest
+)]
 pub struct Fenced {
     /// The refused epoch.
     pub offered: Epoch,

@@ -12,7 +12,8 @@ const OLD_RELEASE: &str =
 pub enum ReadError {
     /// The state has another type than the one asked for, and no `from` in its attribute reads it.
     #[error(
-        "the saved state has another type than this program's; to read an older type, add `from = OldState` to the attribute of the state"
+        "the saved state has another type than this program's; to read an older type, add `from = \
+         OldState` to the attribute of the state"
     )]
     UnknownType,
     /// The state has the right type and cannot be decoded, for this reason.

@@ -62,8 +62,8 @@ pub enum IndexError {
     /// causes.
     #[error(
         "the index is not complete; `quorate status` tells whether it is being filled or fails \
-                 for a state; otherwise check that each node which runs these actors registers this \
-                 version of the index"
+         for a state; otherwise check that each node which runs these actors registers this \
+         version of the index"
     )]
     Incomplete,
     /// The range has more than 65,536 rows. Read it in pages.
