@@ -38,8 +38,8 @@ async fn upgrade_without_the_last(regions: &[&str]) {
     end(&mut nodes).await;
 }
 
-/// `r2` is down, and `r1` cannot change its format because one of its voters is down too. So the
-/// new node in `r0` finds no majority that keeps nodes of 0.1.3 out.
+/// `r2` is down, and `r1` cannot change its format because its leader has never heard one of its
+/// voters. So the new node in `r0` finds no majority that keeps nodes of 0.1.3 out.
 #[tokio::test]
 #[ignore = "needs nodes of 0.1.4: .ci/run upgrade"]
 async fn the_status_names_the_way_out_if_most_regions_cannot_change_their_format() {
@@ -50,6 +50,10 @@ async fn the_status_names_the_way_out_if_most_regions_cannot_change_their_format
 
     let (running, down) = nodes.split_at_mut(3);
     end(down).await;
+    // A leader remembers the release of a voter that has answered it before.
+    for voter in &mut running[1..] {
+        voter.replace(Signal::KILL, &old).await;
+    }
     work(running, 3).await;
     running[0].replace(Signal::TERM, &new).await;
     let way_out = "upgrade one node of r1";
