@@ -9,7 +9,7 @@ use super::script::{
     DAY, Ending, FLAW, Flaw, GO, SCRIPTS, SECOND, WALLETS, deploy, done, expect_stall, only,
     outcome, program, run, start,
 };
-use crate::one_node::{command, one_node, problems};
+use crate::one_node::{one_node, problems};
 
 async fn ask_flawed(w: Steps) -> Ending {
     let reply = w.call("ask", w.keyed(WALLETS).get(w.id()).flawed()).await;
