@@ -156,7 +156,7 @@ pub(super) fn forget_steps() {
     STEPS.take();
 }
 
-fn name_of(node: &ClusterBuilder) -> String {
+pub(super) fn name_of(node: &ClusterBuilder) -> String {
     let own = &node.config().node;
     format!("{}/{}", own.region, own.name)
 }

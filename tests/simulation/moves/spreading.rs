@@ -3,14 +3,15 @@
 use std::error::Error;
 use std::time::Duration;
 
-use quorate::ActorRef;
+use quorate::sending::Method;
 use quorate::testing::Simulation;
+use quorate::{Actor, ActorRef, Name, Request, actor};
 use quorate_protocol::mutations::Mutation;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::{Instant, sleep};
 
-use super::scripted::{self, FAILING_NODE, KEYS, SINGLETON, STOP_TIME, Scripted, Step, until_seen};
+use super::scripted::{self, FAILING_NODE, KEYS, STOP_TIME, Step, until_seen};
 use super::{SECOND, hand_off, nodes};
 use crate::Outcome;
 use crate::planted::is_found;
@@ -173,9 +174,10 @@ fn finds_a_fail_back_in_a_recovery() {
     );
 }
 
-/// M8: two regions recover after a loss of power, and one of them comes back with a better node.
+/// M8: two regions recover after a loss of power, and a node of the third comes back meanwhile. It
+/// was only cut off, because a node that has just started would wait for the recovery by itself.
 async fn spreading_in_a_recovery() -> Outcome {
-    let regions = REGIONS.map(|it| (it, 1));
+    let regions = [("east", 2), ("south", 1), ("west", 1)];
     // A recovery lasts this long, and must outlast the pause between two attempts to spread.
     let configure = |config: ConfigBuilder| config.set("timings.lease_max", "20s");
     let cluster = TestCluster::start_with(&regions, configure, |node| {
@@ -189,19 +191,36 @@ async fn spreading_in_a_recovery() -> Outcome {
     let keys: Vec<_> = (0..64)
         .map(|it| east.keyed(KEYS).get(&it.to_string()))
         .collect();
+    let second = cluster.node("east", 1);
+    cluster.settle().await?;
+    second.cut();
     for key in &keys {
-        cluster.until(async || key.node().await.is_ok()).await?;
+        let has_moved = async || key.node().await.is_ok_and(|it| it == east.name());
+        cluster.until(has_moved).await?;
     }
     south.lose_power().await;
     south.restart().await?;
     sleep(2 * SECOND).await;
     west.lose_power().await;
-    west.restart_with(scripted::keyed).await?;
-    answer_until_moved(&keys, west).await
+    west.restart().await?;
+    second.heal();
+    answer_until_moved(&keys, |it| it.node(), second).await
+}
+
+/// Knows its node. It saves nothing, so a node that has just started offers to run it at once.
+#[actor]
+struct Beacon(String);
+
+#[actor]
+impl Beacon {
+    pub fn node(&self) -> String {
+        self.0.clone()
+    }
 }
 
 /// M8: the same for a singleton that prefers the region which comes back.
 async fn fail_back_in_a_recovery() -> Outcome {
+    static BEACON: Name<Beacon> = Name::new("scripted");
     let configure = |config: ConfigBuilder| {
         config
             .set("singletons.scripted.home", ["west", "east"])
@@ -209,7 +228,11 @@ async fn fail_back_in_a_recovery() -> Outcome {
             .set("singletons.scripted.failback_after", "1s")
     };
     let regions = REGIONS.map(|it| (it, 1));
-    let cluster = TestCluster::start_with(&regions, configure, scripted::singleton).await?;
+    let cluster = TestCluster::start_with(&regions, configure, |node| {
+        let name = scripted::name_of(&node);
+        node.singleton(BEACON, Beacon::spec_with(move || Beacon(name.clone())))
+    });
+    let cluster = cluster.await?;
     let [east, south, west] = nodes(&cluster);
     cluster.settle().await?;
     west.cluster().drain().await;
@@ -219,15 +242,19 @@ async fn fail_back_in_a_recovery() -> Outcome {
     sleep(2 * SECOND).await;
     west.lose_power().await;
     west.restart().await?;
-    answer_until_moved(&[east.singleton(SINGLETON)], west).await
+    answer_until_moved(&[east.singleton(BEACON)], |it| it.node(), west).await
 }
 
 /// Checks that all actors keep answering until one of them runs on `target`.
-async fn answer_until_moved(actors: &[ActorRef<Scripted>], target: &TestNode) -> Outcome {
+async fn answer_until_moved<A: Actor, M: Method<Actor = A, Reply = String>>(
+    actors: &[ActorRef<A>],
+    node_of: impl Fn(&ActorRef<A>) -> Request<'_, M>,
+    target: &TestNode,
+) -> Outcome {
     let deadline = Instant::now() + 60 * SECOND;
     while Instant::now() < deadline {
         for actor in actors {
-            let node = actor.node().timeout(2 * SECOND).await;
+            let node = node_of(actor).timeout(2 * SECOND).await;
             if node.map_err(|it| format!("an actor has no holder: {it}"))? == target.name() {
                 return Ok(());
             }
