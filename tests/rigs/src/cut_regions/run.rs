@@ -106,7 +106,6 @@ fn foreign_till_answers(testbed: &Testbed) -> Vec<BrokenPromise> {
 
 #[cfg(test)]
 mod tests {
-    use quorate_protocol::id::SingletonScope;
     use quorate_regions::Config;
 
     use super::*;
@@ -119,7 +118,8 @@ mod tests {
         for node in &layout.nodes {
             let config = Config::load(layout.config_file(node)).unwrap();
             assert_eq!(config.node.listen, node.listen);
-            assert_eq!(config.singleton("till").scope, SingletonScope::Regional);
+            let global = config.singleton("a name without settings").scope;
+            assert_ne!(config.singleton("till").scope, global);
         }
     }
 }
