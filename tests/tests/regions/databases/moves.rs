@@ -168,7 +168,9 @@ fn a_cluster_that_is_formed_anew_refuses_a_shard_that_two_databases_have() {
         let (cluster, _) = start(&REGIONS[..1], &["a"]).await?;
         let node = cluster.any_node().await;
         let has_begun = async {
-            while cluster.dump_database("b").is_empty() {
+            // A shard's own rows arrive before its first record.
+            let is_record = |it: &(_, String, _)| it.1.starts_with("key-");
+            while !cluster.dump_database("b").iter().any(is_record) {
                 sleep(SECOND / 1_000).await;
             }
         };

@@ -64,12 +64,15 @@ async fn a_revocation_on_one_node_holds_on_another_and_outlasts_both_processes()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: .ci/run scenarios"]
-async fn a_node_without_a_file_refuses_a_revoked_person_but_no_revoked_node() {
+async fn a_node_refuses_a_person_but_no_node_that_only_another_file_revokes() {
+    const FILE: &str = "[certificates]\n'ann.test' = { role = 'operator' }\n";
     let authority = Authority::generate();
     let site = with_authority(&authority);
+    let file = site.write("access.toml", FILE);
+    let site = site.with(|it| it.set("cluster.access_file", file));
     let _cluster = site.start().await;
     let session = async |node, name| connect(&site, node, authority.tls(name)).await;
-    let ann = session("tool", "ann.test").await.expect("no file refuses");
+    let ann = session("tool", "ann.test").await.expect("it has a role");
 
     let second = second_node(&site, "revoked = ['ann.test', 'n9.east.test']");
     let _second_cluster = second.start().await;
