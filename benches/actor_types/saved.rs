@@ -23,19 +23,13 @@ pub struct State {
 }
 
 #[actor]
-pub struct Stock(State);
+pub struct Stock(#[autosaved] State);
 
 #[actor]
 impl Stock {
-    #[init]
-    fn open(#[saved] saved: Option<State>) -> Self {
-        Self(saved.unwrap_or_default())
-    }
-
-    pub async fn add(&mut self, cx: &mut Context<Self>, n: u64) -> Result<u64, SaveError> {
+    pub fn add(&mut self, n: u64) -> u64 {
         self.0.total += n;
-        cx.save(&self.0).await?;
-        Ok(self.0.total)
+        self.0.total
     }
 
     pub fn total(&self) -> u64 {
@@ -50,15 +44,14 @@ impl Stock {
         self.0.names.clone()
     }
 
-    pub async fn take(&mut self, cx: &mut Context<Self>, n: u64) -> Result<Taken, SaveError> {
+    pub fn take(&mut self, n: u64) -> Taken {
         if n > self.0.total {
-            return Ok(Taken::TooFew {
+            return Taken::TooFew {
                 missing: n - self.0.total,
-            });
+            };
         }
         self.0.total -= n;
-        cx.save(&self.0).await?;
-        Ok(Taken::Left(self.0.total))
+        Taken::Left(self.0.total)
     }
 }
 
@@ -68,8 +61,8 @@ pub async fn call(stock: ActorRef<Stock>) -> Result<u64, Box<dyn std::error::Err
         count: 1,
     };
     stock.note(entry).cast().map_err(|_| "cast")?;
-    let sum = stock.add(2).await?? + stock.total().await? + stock.names().await?.len() as u64;
-    let (Taken::Left(n) | Taken::TooFew { missing: n }) = stock.take(1).await??;
+    let sum = stock.add(2).await? + stock.total().await? + stock.names().await?.len() as u64;
+    let (Taken::Left(n) | Taken::TooFew { missing: n }) = stock.take(1).await?;
     Ok(sum + n)
 }
 

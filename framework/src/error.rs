@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use crate::actor::context::TooManyTasks;
-use crate::actor::durable::{InvalidPosition, ReadError};
 use crate::actor::request::{CallError, CastError, HandlerError};
 use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
+use crate::durable::ReadError;
+use crate::durable::events::InvalidPosition;
 use crate::runtime::private_text::{PrivateText, TextKind, format_error};
 use crate::storage::SaveError;
 use crate::subscription::SubscriptionError;
@@ -96,6 +97,7 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
         let (text, kind) = format_error(&error);
         let status = match (any.downcast_ref(), any.downcast_ref()) {
             _ if kind == TextKind::Panic || quotes_panic(&text) => 500,
+            (Some(CallError::UnsavedTurn { .. }), _) => 500,
             (Some(CallError::KeyTooLong), _) => 400,
             (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
             (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)

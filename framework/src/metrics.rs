@@ -123,7 +123,7 @@ pub(crate) fn describe() {
     describe_counter!(
         GATE_WAITS,
         count,
-        "Times that an actor stood still for the saves of its pipelined methods, by actor type and the method that waited."
+        "Times that an actor waited for the writes of its earlier turns, by actor type and the method that waited."
     );
     describe_histogram!(
         HANDLER,

@@ -20,17 +20,32 @@ pub enum ActorMutation {
     UndoKeepsField,
     /// The staged changes of a turn are written although it is undone.
     UndoKeepsStaged,
-    /// A checkpoint does not remove the reminder that is being handled.
-    CheckpointKeepsReminder,
     /// The write of an autosaved turn does not remove the reminder that is being handled.
     TurnKeepsReminder,
     /// A checkpoint does not mark its message as handled.
     CheckpointKeepsMessage,
     /// An autosaved actor writes a `Saving` as soon as it is awaited.
     WritesAwaited,
-    /// When an autosaved turn makes a call, the turn's replies are sent and its tasks are started,
-    /// although the turn has saved nothing yet (G13).
-    CallReleasesReplies,
+    /// When a turn makes a call, all of its outputs leave, although it has saved nothing yet (G13).
+    CallReleasesOutputs,
+    /// A turn that may be undone can change another saved actor by a plain call (G13).
+    AllowsChangingCall,
+    /// A child keeps running after the turn that has started it is undone (G12).
+    UndoKeepsChild,
+    /// A method that leaves by `?` on an `Option` saves the changes that it has made (G12).
+    SavesAfterEarlyExit,
+    /// The `#[init]` does not run again after an undo (G17).
+    KeepsDerivedFields,
+    /// An `#[init]` that runs again plans its delayed casts a second time (G17).
+    InitDoublesCasts,
+    /// `remind` in an `#[init]` replaces a saved reminder.
+    InitPostponesReminder,
+    /// The state of a new key is not saved while it equals the default (G11).
+    OmitsDefault,
+    /// A planned end does not handle the casts in the mailbox (S12).
+    DropsAcceptedCasts,
+    /// An actor ends as idle although a delayed cast of its own is pending (S12).
+    IdlesAmidDelayedCast,
     /// A turn that waits for room in a full tail releases its reply early.
     FullTailReleasesReply,
     /// The first write of an autosaved actor lacks the changes of its `#[init]`.
@@ -71,9 +86,8 @@ pub enum ActorMutation {
     IgnoresMark,
     /// A receiver runs a message whose predecessor is missing (D4).
     IgnoresOrder,
-    /// The method of a durable call may write a checkpoint, which marks the call as handled but
-    /// contains no reply (D11).
-    CallMakesCheckpoint,
+    /// The checkpoint of a reminder or a durable message is written at once (G14).
+    WritesCheckpointOfMessage,
     /// A load misses the items that an effect has reported, so its next attempt repeats them (F12).
     LoadsNoItems,
     /// A restored effect takes the result of an attempt whose items the restore has undone (F14).
@@ -103,8 +117,6 @@ pub enum ActorMutation {
     RemindsUnderHold,
     /// A receiver takes an attempt that was sent before the end of its hold (B15).
     TakesAttemptsFromBeforeHold,
-    /// The answer of an effect is kept after the first save of the method that receives it (F3).
-    KeepsAnswer,
     /// An effect that was loaded from the store is treated as if no attempt of it had begun (F4).
     TrustsLoadedEffects,
     /// Each new courier attempts an effect again, instead of waiting for the attempt that is
@@ -124,8 +136,6 @@ pub enum ActorMutation {
     /// A scan for expired entries forgets those that were put meanwhile into the part of the table
     /// that it has already scanned (T12).
     SweepMissesPuts,
-    /// While a range is removed in several writes, each write records the message as handled (T13).
-    RemovalHasReceipt,
     /// A change of the indexes is lost when the courier that was delivering it ends (X2).
     ForgetsIndexChange,
     /// A node refuses no call, and lets none wait in its queue (A1, A4).

@@ -18,8 +18,8 @@
 //! [streams]: https://docs.rs/crate/quorate/latest/source/docs/how-to/streams.md
 //! [subscriptions]: https://docs.rs/crate/quorate/latest/source/docs/how-to/subscriptions.md
 
-pub use crate::actor::durable::{Events, InvalidPosition, Position};
 pub use crate::actor::stream::{
     ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender,
 };
+pub use crate::durable::events::{Events, InvalidPosition, Position};
 pub use crate::subscription::{Subscription, SubscriptionError};

@@ -44,7 +44,7 @@ pub(crate) fn bare_value(attribute: &syn::Attribute) -> Option<LitStr> {
     }
 }
 
-/// Reads the types of an attribute with one key that may be repeated: `#[saved(from = Old)]`.
+/// Reads the types of an attribute with one key that may be repeated: `#[autosaved(from = Old)]`.
 pub(crate) fn types(
     attribute: &syn::Attribute,
     key: &str,

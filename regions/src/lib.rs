@@ -66,7 +66,8 @@
 //! method is a transaction, to which the method can add the parts of [`quorate::durable`]:
 //!
 //! - **[Tables](quorate::durable::Table)** hold ordered entries, for data that grows.
-//! - **[Durable messages](SendByName)** reach another actor, also after all nodes were down.
+//! - **[Durable messages](quorate::Context::send)** reach another actor, also after all nodes were
+//!   down.
 //! - **[Effects](ClusterBuilder::effect)** do work outside of the program, at least once.
 //! - **[Reminders](quorate::Context::remind)** come at their time, wherever the actor then runs.
 //!
@@ -227,6 +228,6 @@ pub use config::checked::Config;
 pub use groups::{Group, GroupEvent, GroupEvents, GroupName};
 pub use node::{
     Client, ClientError, Cluster, ClusterBuilder, FindError, InCluster, InGroup, InPlace,
-    MainError, SendByName, guard,
+    MainError, guard,
 };
 pub use sharding::{ClusterChild, ClusterSupervisor, StartChildError, StopChildError};

@@ -7,5 +7,5 @@ pub use quorate::{HandlerError, prelude::*};
 #[doc(no_inline)]
 pub use crate::{
     Cluster, ClusterBuilder, ClusterSupervisor, Config, Group, GroupName, InCluster, InGroup,
-    InPlace, MainError, SendByName as _, keyed::KeyedActors, serving::Readiness,
+    InPlace, MainError, keyed::KeyedActors, serving::Readiness,
 };

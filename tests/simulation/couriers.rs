@@ -16,28 +16,16 @@ const MESSAGES: u32 = 30;
 const DELIVERY_SECONDS: u64 = 70;
 
 #[actor]
-struct Counter(u32);
+struct Counter(#[autosaved] u32);
 
 #[actor]
 impl Counter {
-    #[init]
-    pub(crate) fn open(#[saved] count: Option<u32>) -> Self {
-        Self(count.unwrap_or(0))
+    pub(crate) fn send_to(&mut self, to: ActorRef<Counter>, cx: &mut Context<Self>) {
+        (0..MESSAGES).for_each(|_| cx.send(to.add()).stage());
     }
 
-    pub(crate) async fn send_to(
-        &mut self,
-        to: ActorRef<Counter>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        (0..MESSAGES)
-            .fold(cx.save(&self.0), |it, _| it.send(to.add()))
-            .await
-    }
-
-    pub(crate) async fn add(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub(crate) fn add(&mut self) {
         self.0 += 1;
-        cx.save(&self.0).await
     }
 
     pub(crate) fn count(&self) -> u32 {
@@ -87,9 +75,7 @@ async fn with_old_messages(first_receiver: u32) -> Result<TestCluster, Simulatio
             .send_to(counter(&cluster, first_receiver + it))
             .await
     };
-    for saved in try_join_all((0..SENDERS).map(send)).await? {
-        saved?;
-    }
+    try_join_all((0..SENDERS).map(send)).await?;
     cluster.node("east", 0).kill().await;
     cluster.pass(Duration::from_hours(1)).await;
     cluster.node("east", 0).restart().await?;

@@ -25,13 +25,14 @@ const WORLD_BEGINS: Duration = Duration::from_hours(525_960);
 pub(crate) struct Journal {
     name: String,
     instance: Instance,
+    #[autosaved]
     ids: Vec<u32>,
 }
 
 #[actor]
 impl Journal {
     #[init]
-    fn open(name: String, #[saved] ids: Option<Vec<u32>>, cx: &mut Context<Self>) -> Self {
+    fn open(name: String, #[autosaved] ids: Vec<u32>, cx: &mut Context<Self>) -> Self {
         let instance = Instance {
             id: random_below(u64::MAX),
             process: cx.system().node().incarnation,
@@ -41,48 +42,46 @@ impl Journal {
         Self {
             name,
             instance,
-            ids: ids.unwrap_or_default(),
+            ids,
         }
     }
 
-    pub async fn append(&mut self, id: u32, cx: &mut Context<Self>) -> Result<Summary, SaveError> {
-        let ids = self.with(id);
-        cx.save_with_reply(&ids).await?;
-        Ok(self.adopt(ids))
+    pub fn append(&mut self, id: u32) -> Result<Summary, SaveError> {
+        self.act();
+        self.ids.push(id);
+        Ok(summary(&self.ids))
     }
 
-    #[pipelined]
-    pub async fn append_pipelined(
+    /// As `append`, but waits for the write before it returns.
+    pub async fn append_with_checkpoint(
         &mut self,
         id: u32,
         cx: &mut Context<Self>,
     ) -> Result<Summary, SaveError> {
-        let ids = self.with(id);
-        cx.save_with_reply(&ids).await?;
-        Ok(self.adopt(ids))
+        let summary = self.append(id)?;
+        cx.save(&self.ids).await?;
+        Ok(summary)
     }
 
-    pub async fn append_and_remind(
+    pub fn append_and_remind(
         &mut self,
         id: u32,
         cx: &mut Context<Self>,
     ) -> Result<Summary, SaveError> {
-        let (ids, name) = (self.with(id), id.to_string());
         let due = wall_time() + Duration::from_millis(random_below(8_000));
-        cx.save(&ids)
-            .remind_at(&name, |me| me.ring(id, due), UNIX_EPOCH + due)
-            .await?;
-        Ok(self.adopt(ids))
+        cx.remind_at(&id.to_string(), |me| me.ring(id, due), UNIX_EPOCH + due)
+            .stage();
+        self.append(id)
     }
 
     /// Appends to another journal. `None` leaves the outcome in doubt.
-    pub async fn relay(&mut self, id: u32, other: ActorRef<Journal>) -> Option<Summary> {
+    pub async fn relay(&self, id: u32, other: ActorRef<Journal>) -> Option<Summary> {
         self.act();
         let call = other.append(id).timeout(Duration::from_secs(3));
         call.once(id.to_string()).await.ok()?.ok()
     }
 
-    pub fn ring(&mut self, id: u32, due: Duration) {
+    pub fn ring(&self, id: u32, due: Duration) {
         self.act();
         observer::note_reminder(id);
         if wall_time() < due {
@@ -90,7 +89,6 @@ impl Journal {
         }
     }
 
-    #[pipelined]
     pub fn read(&self) -> Summary {
         self.act();
         summary(&self.ids)
@@ -100,7 +98,7 @@ impl Journal {
         self.ids.clone()
     }
 
-    pub async fn work(&mut self) {
+    pub async fn work(&self) {
         self.act();
         compute(WORK / 10);
         sleep(WORK).await;
@@ -108,7 +106,7 @@ impl Journal {
 
     /// Acts without a caller, also on a node that is cut off.
     #[tick(every = "100ms")]
-    fn tick(&mut self) {
+    fn tick(&self) {
         self.act();
     }
 }
@@ -116,16 +114,6 @@ impl Journal {
 impl Journal {
     fn act(&self) {
         observer::acts(&self.name, self.instance);
-    }
-
-    fn with(&self, id: u32) -> Vec<u32> {
-        self.act();
-        [&self.ids[..], &[id]].concat()
-    }
-
-    fn adopt(&mut self, ids: Vec<u32>) -> Summary {
-        self.ids = ids;
-        summary(&self.ids)
     }
 }
 

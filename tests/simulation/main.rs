@@ -7,7 +7,6 @@
 //! - `bank`: the same for tables and durable sends.
 //! - `backups`: the same for backups, archives and restores.
 //! - `handlers`: the same for methods that fail in each possible way.
-//! - `forms`: a rolling upgrade between the forms of a saved state.
 //! - `effects`: the same for work outside of the cluster, and its answers.
 //! - `workflows`: the same for workflows and durable calls.
 //! - `indexes`: the same for the rows that follow the states of keyed actors.
@@ -41,8 +40,6 @@ mod dependents;
 mod disks;
 mod effects;
 mod first_use;
-#[cfg(feature = "slow")]
-mod forms;
 mod handlers;
 mod history;
 mod indexes;

@@ -11,18 +11,13 @@ static PEOPLE: Name<Person> = Name::new("people");
 static NOTES: Table<u32, String> = Table::new("notes");
 
 #[actor]
-struct Person(#[saved] String);
+struct Person(#[autosaved] String);
 
 #[actor]
 impl Person {
-    pub async fn name(
-        &mut self,
-        name: String,
-        cx: &mut Context<Self>,
-    ) -> Result<String, SaveError> {
+    pub fn name(&mut self, name: String) -> String {
         self.0 = name;
-        cx.save_with_reply(&self.0).await?;
-        Ok(format!("Hello {}", self.0))
+        format!("Hello {}", self.0)
     }
 
     pub async fn keep(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -33,7 +28,7 @@ impl Person {
     pub async fn greet(&mut self, cx: &mut Context<Self>) -> Result<(), HandlerError> {
         cx.get(NOTES, &0).await?;
         let bob = cx.keyed(PEOPLE).get("bob");
-        bob.name("Bob".to_owned()).once("greeting").await??;
+        bob.name("Bob".to_owned()).once("greeting").await?;
         match cx.attempt() {
             1 => Err(HandlerError::new(503, "not now")),
             _ => Ok(()),
@@ -54,7 +49,7 @@ async fn shows_replies(count: usize) -> Outcome {
     for number in 0..count {
         ann.name("Ann".to_owned())
             .once(format!("call {number}"))
-            .await??;
+            .await?;
     }
     ann.erase().await??;
     let file = node.config_file().with_file_name("backup.jsonl");
@@ -62,7 +57,7 @@ async fn shows_replies(count: usize) -> Outcome {
     let export = command(node, &format!("export {}", file.display())).await;
     let all = command(node, "state people ann --table quorate.replies").await;
     let first = command(node, "state people ann").await;
-    ann.name("Bob".to_owned()).await??;
+    ann.name("Bob".to_owned()).await?;
     command(node, &format!("backup {}", file.display())).await;
     let with_state = command(node, &format!("export {} --replies", file.display())).await;
     for (text, expected) in [

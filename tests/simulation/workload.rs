@@ -118,7 +118,7 @@ impl<'a> Workload<'a> {
         let keys: Vec<_> = (0..count).map(|_| self.next_id()).collect();
         join_all(
             keys.iter()
-                .map(|key| self.call(Target::Key(*key), Way::Plain)),
+                .map(|key| self.call(Target::Key(*key), Way::Checkpoint)),
         )
         .await;
         assert!(
@@ -148,9 +148,12 @@ impl<'a> Workload<'a> {
             key if has_keys && key < WARM_KEYS => Target::Key(key),
             _ => Target::Singleton,
         };
-        let quick = [Way::Pipelined, Way::PipelinedOnce, Way::Read];
+        let quick = [Way::Plain, Way::Once, Way::Read];
         match random_below(16) {
-            0 if has_keys => self.call(Target::Key(self.next_id()), Way::Plain).await,
+            0 if has_keys => {
+                self.call(Target::Key(self.next_id()), Way::Checkpoint)
+                    .await;
+            }
             1 if has_keys => self.save_and_delete().await,
             2 => drop(
                 self.cluster
@@ -168,8 +171,8 @@ impl<'a> Workload<'a> {
                 self.call(
                     target,
                     one_of(&[
-                        Way::Plain,
-                        Way::Once,
+                        Way::Checkpoint,
+                        Way::OnceWithCheckpoint,
                         Way::Reminder,
                         Way::Relayed,
                         Way::Stored,
@@ -196,10 +199,10 @@ impl<'a> Workload<'a> {
         let node = self.cluster.any_node().await;
         let (id, began, actor) = (self.next_id(), elapsed(), self.actor(node, target));
         let answer = match (way, target) {
-            (Way::Pipelined, _) => answer(actor.append_pipelined(id).await),
-            (Way::Hasty, _) => answer(actor.append_pipelined(id).timeout(HASTE).await),
+            (Way::Plain, _) => answer(actor.append(id).await),
+            (Way::Hasty, _) => answer(actor.append(id).timeout(HASTE).await),
             (Way::Reminder, _) => answer(actor.append_and_remind(id).await),
-            (Way::Once | Way::PipelinedOnce, _) => self.repeat(target, id, way).await,
+            (Way::OnceWithCheckpoint | Way::Once, _) => self.repeat(target, id, way).await,
             // Only higher keys relay, so that no calls wait for each other in a circle.
             (Way::Relayed, Target::Key(key)) if key + 1 < WARM_KEYS => {
                 let relayed = self
@@ -208,7 +211,7 @@ impl<'a> Workload<'a> {
                     .await;
                 relayed.ok().flatten().map_or(Answer::InDoubt, Answer::Saw)
             }
-            (Way::Plain | Way::Relayed, _) => answer(actor.append(id).await),
+            (Way::Checkpoint | Way::Relayed, _) => answer(actor.append_with_checkpoint(id).await),
             (Way::Stored, Target::Key(key)) if self.program != Program::Children => {
                 let saved = self
                     .keys(node, key)
@@ -247,8 +250,14 @@ impl<'a> Workload<'a> {
             let actor = self.actor(self.cluster.any_node().await, target);
             let (key, limit) = (id.to_string(), Duration::from_secs(5));
             let new = answer(match way {
-                Way::Once => actor.append(id).timeout(limit).once(key).await,
-                _ => actor.append_pipelined(id).timeout(limit).once(key).await,
+                Way::OnceWithCheckpoint => {
+                    actor
+                        .append_with_checkpoint(id)
+                        .timeout(limit)
+                        .once(key)
+                        .await
+                }
+                _ => actor.append(id).timeout(limit).once(key).await,
             });
             match (known, new) {
                 (Answer::Saw(_), Answer::Saw(_)) if known != new => {
@@ -263,7 +272,7 @@ impl<'a> Workload<'a> {
 
     async fn save_and_delete(&self) {
         let key = self.next_id();
-        self.call(Target::Key(key), Way::Plain).await;
+        self.call(Target::Key(key), Way::Checkpoint).await;
 
         // A save in doubt may still arrive after the delete.
         if self.is_saved(key) {
@@ -385,12 +394,12 @@ impl<'a> Workload<'a> {
 /// The ways to append to a journal, or to read it.
 #[derive(Clone, Copy, Debug)]
 enum Way {
+    Checkpoint,
     Plain,
-    Pipelined,
-    /// A pipelined save with a short timeout.
+    /// A save with a short timeout.
     Hasty,
+    OnceWithCheckpoint,
     Once,
-    PipelinedOnce,
     Reminder,
     /// Through another key.
     Relayed,

@@ -84,9 +84,6 @@ mod durable_sends {}
 #[doc = include_str!("../../docs/how-to/saved-state.md")]
 mod saved_state {}
 
-#[doc = include_str!("../../docs/how-to/save-by-hand.md")]
-mod save_by_hand {}
-
 #[doc = include_str!("../../docs/how-to/service.md")]
 mod service {}
 

@@ -28,7 +28,7 @@ const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
 const PURE: &[&str] = &[
-    "framework/src/actor/durable/pipeline/gate",
+    "framework/src/actor/outputs/gate",
     "framework/src/storage/entries/spaces",
     "framework/src/storage/entries/tail",
     "framework/src/storage/record",
@@ -37,7 +37,7 @@ const PURE: &[&str] = &[
     "framework/src/storage/outbox/unsent",
     "framework/src/storage/tables/key",
     "framework/src/actor/stream/queue",
-    "framework/src/actor/turn/verdict",
+    "framework/src/durable/turn/verdict",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
@@ -209,12 +209,11 @@ fn only_one_type_knows_of_poisoned_locks() {
     keeps(rule, &[("regions/src/x.rs", "use std::sync::PoisonError;")]);
 }
 
-/// In place of `#[autosaved]`, that attribute compiles and turns saving off.
 #[test]
 fn no_message_advises_the_attribute_for_saving_by_hand() {
     let rule: Rule = |source| {
-        let is_code = source.is_published_code();
-        source.lines_with(|line| is_code && line.contains("#[saved(from"))
+        let is_code = source.is_published_code() && !source.path.contains("/upgrade/");
+        source.lines_with(|line| is_code && line.contains("#[saved"))
     };
     keeps(
         rule,

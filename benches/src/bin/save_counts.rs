@@ -34,17 +34,12 @@ const CALLERS: usize = 64;
 const WATCHED: &str = "--watched";
 
 #[actor]
-struct Cart(#[saved] Vec<u8>);
+struct Cart(#[autosaved] Vec<u8>);
 
 #[actor]
 impl Cart {
-    pub async fn put(
-        &mut self,
-        contents: Vec<u8>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn put(&mut self, contents: Vec<u8>) {
         self.0 = contents;
-        cx.save(&self.0).await
     }
 }
 
@@ -92,7 +87,7 @@ async fn save_all(rounds: u8) -> Result<(), SimulationError> {
         let caller = async |first| {
             for key in (first..KEYS).step_by(CALLERS) {
                 let cart = carts.get(&format!("cart-{key}"));
-                cart.put(vec![round; VALUE_BYTES]).await??;
+                cart.put(vec![round; VALUE_BYTES]).await?;
             }
             Ok::<_, SimulationError>(())
         };

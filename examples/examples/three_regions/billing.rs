@@ -52,6 +52,9 @@ pub struct Billing {
     instance: InstanceRecorder,
     /// The sum of all charges, by all instances.
     total_cents: u64,
+    /// The total at its last save. A charge that leaves this field alone waits for no write.
+    #[autosaved]
+    saved_cents: u64,
     saved_at: Instant,
 }
 
@@ -60,12 +63,11 @@ impl Billing {
     #[init]
     async fn open(
         setup: Setup,
-        #[saved] total_cents: Option<u64>,
+        #[autosaved] total_cents: u64,
         cx: &mut Context<Self>,
     ) -> Result<Self, Box<dyn Error + Send + Sync>> {
         let epoch = cx.epoch().ok_or("billing runs as a singleton only")?;
         let ledger = ledger::find(cx.system(), setup.ledger).await?;
-        let total_cents = total_cents.unwrap_or(0);
         if setup.saves {
             ledger
                 .goes_on(total_cents)
@@ -80,6 +82,7 @@ impl Billing {
             ledger,
             instance,
             total_cents,
+            saved_cents: total_cents,
             saved_at: Instant::now(),
         })
     }
@@ -111,7 +114,8 @@ impl Billing {
     async fn save(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<(), Declined> {
         self.total_cents += cents;
         if self.setup.saves && self.saved_at.elapsed() >= SAVE_EVERY {
-            let saved = cx.save(&self.total_cents).await;
+            self.saved_cents = self.total_cents;
+            let saved = cx.save(&self.saved_cents).await;
             saved.map_err(|error| Declined::NotSaved(error.to_string()))?;
             self.saved_at = Instant::now();
             let noted = self.ledger.saved(self.total_cents).await;

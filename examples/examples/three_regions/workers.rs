@@ -19,7 +19,7 @@ const CART_DEADLINE: Duration = Duration::from_secs(2);
 /// Imports items without being called.
 #[actor]
 pub struct Importer {
-    #[saved]
+    #[autosaved]
     items: u64,
     recorder: WorkRecorder,
 }
@@ -27,7 +27,7 @@ pub struct Importer {
 #[actor]
 impl Importer {
     #[init]
-    fn open(log: WorkLog, key: String, #[saved] items: u64) -> Self {
+    fn open(log: WorkLog, key: String, #[autosaved] items: u64) -> Self {
         Self {
             items,
             recorder: WorkRecorder::begin(log, key),
@@ -47,7 +47,7 @@ impl Importer {
 /// The cart of one customer.
 #[actor]
 pub struct Cart {
-    #[saved]
+    #[autosaved]
     items: u64,
     recorder: WorkRecorder,
 }
@@ -55,7 +55,7 @@ pub struct Cart {
 #[actor]
 impl Cart {
     #[init]
-    fn open(log: WorkLog, key: String, #[saved] items: u64) -> Self {
+    fn open(log: WorkLog, key: String, #[autosaved] items: u64) -> Self {
         Self {
             items,
             recorder: WorkRecorder::begin(log, key),

@@ -2,7 +2,6 @@
 
 use quorate_regions::prelude::*;
 
-use crate::TIMEOUT;
 use crate::product::PRODUCTS;
 
 pub static IMPORTERS: Name<ClusterSupervisor<Importer, Prices>> = Name::new("importers");
@@ -34,16 +33,14 @@ impl Importer {
     }
 
     #[continued]
-    async fn work(&mut self, cx: &mut Context<Self>) {
+    fn work(&mut self, cx: &mut Context<Self>) {
         let Some((name, cents)) = self.prices.get(self.progress.imported as usize) else {
             return cx.stop();
         };
-        // Setting a price twice does no harm, so this call needs no key.
+        // The message is saved with the progress, so each price is set exactly once.
         let product = cx.keyed(PRODUCTS).get(name);
-        match product.set_price(*cents).timeout(TIMEOUT).await {
-            Ok(()) => self.progress.imported += 1,
-            Err(error) => return cx.fail(error),
-        }
+        cx.send(product.set_price(*cents)).stage();
+        self.progress.imported += 1;
         cx.go_on();
     }
 }

@@ -8,7 +8,7 @@ use std::fmt::Display;
 use std::marker::PhantomData;
 use std::ops::Deref;
 
-use crate::actor::turn::error_text::{
+use crate::actor::error_text::{
     ErrorFormat, format_as_display, format_as_error, format_as_type, log_init_error,
 };
 

@@ -156,7 +156,7 @@ pub fn with_intensity<S: HasIntensity, C: Spec>(
 /// The lifetime has no meaning. With it, the compiler checks the bound where `spec()` is called,
 /// and not where it is generated: an actor without `Default` can still use `spec_with`.
 ///
-/// A struct with a `#[saved]` field gets an impl that uses the defaults of its fields. If the
+/// A struct with an `#[autosaved]` field gets an impl that uses the defaults of its fields. If the
 /// struct has `Default` too, this impl sets `IS_UNUSED`, so as not to overlap the blanket impl.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` has no `#[init]` and no `Default`",

@@ -28,22 +28,21 @@ pub use self::values::{
     ValueType, decode_reply_of, encode_reply_of,
 };
 pub use crate::actor::context::Context;
-pub use crate::actor::durable::{HasSavedField, SavedField, Stateful, encode_field, load_field};
+pub use crate::actor::error_text::ErrorFormats;
 pub use crate::actor::handler::Handler;
 pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::raw_ref::RawRef;
 pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
-    ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,
+    ActorWire, IncomingMethod, Method, MethodKind, MethodWire, OlderArguments, Request,
 };
 pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start::start_error::{SpecProblem, StartError};
-pub use crate::actor::turn::error_text::ErrorFormats;
-pub use crate::actor::turn::{
-    ErrorFinder, HasErrorFinder, PlainReply, ReplyType, end_inline_method, end_port_method,
-    no_error, watch_port,
-};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
+pub use crate::durable::field::{SavedField, Stateful, encode_field, load_field};
+pub use crate::durable::turn::{
+    ErrorFinder, HasErrorFinder, PlainReply, ReplyType, end_port_method, no_error, watch_port,
+};
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::Info;
 pub use crate::header::monitor::Down;
@@ -117,4 +116,6 @@ macro_rules! __simulation_hooks {
         };
     };
 }
-pub use crate::actor::durable::autosave::Autosaved;
+pub use crate::durable::autosave::early_exit::EarlyExit;
+pub use crate::durable::autosave::{Autosaved, note_shared_hook};
+pub use crate::durable::upgrade::encode_optional;

@@ -88,8 +88,6 @@ pub trait HasReply {
     /// A [`Field`].
     type Encoding: ValueEncoding<Self::Reply>;
 
-    /// Whether the method takes `&mut self`.
-    const IS_MUT: bool;
     /// The shape of the reply.
     const SHAPE: u64 = Self::Encoding::SHAPE;
     /// The schema of the reply.

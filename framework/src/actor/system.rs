@@ -15,16 +15,18 @@ use tokio::sync::oneshot;
 
 use crate::actor::Actor;
 use crate::actor::cell::inline_start::LIFE_STEP;
-use crate::actor::durable::{EffectRunners, pipeline};
+use crate::actor::outputs;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::names::{Name, Names};
 use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::start::child::{Child, RootSupervisor};
 use crate::actor::start::spec::{Built, Spec};
 use crate::actor::start::start_error::StartError;
-use crate::actor::turn::Repetitions;
-use crate::actor::turn::sends;
+use crate::durable::effects::EffectRunners;
+use crate::durable::turn::Repetitions;
+use crate::header::HeaderRef;
 use crate::header::current;
+use crate::header::signals::Signal;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;
 use crate::message::form::Form;
@@ -115,16 +117,17 @@ impl System {
     /// There is no timeout: this waits for ever for an `#[init]` that never ends, even when the
     /// system is shut down meanwhile. The `#[init]` may run on this thread, see [`InlineCalls`].
     ///
+    /// If a turn that is then undone has spawned the actor, the actor is stopped again.
+    ///
     /// # Errors
     /// The actor did not start, see [`StartError`]. Nothing of it is left, and its name is free.
     ///
     /// # Cancel safety
     /// When this future is dropped, the actor may start nevertheless.
     pub async fn spawn<S: Spec>(&self, spec: S) -> Result<ActorRef<S::Actor>, StartError> {
-        sends::note();
-        if let Some(flushing) = pipeline::flush() {
-            flushing.await.map_err(StartError::not_saved)?;
-        }
+        outputs::supervisor_request()
+            .await
+            .map_err(StartError::not_saved)?;
         // Charge the task's budget, so that a loop of spawns yields to other tasks.
         poll_fn(|cx| budget::poll_charge(cx, LIFE_STEP)).await;
         let Built {
@@ -132,6 +135,7 @@ impl System {
             child,
             starts_at_once,
         } = self.build(spec)?;
+        outputs::child(|| self.stopper(cell.header_ref()));
         let starting = if starts_at_once {
             let mut child = Some(child);
             poll_fn(|cx| Poll::Ready(child.take().and_then(|it| cell.start_inline(it, cx)))).await
@@ -234,6 +238,12 @@ impl System {
     /// Returns the system for which a message is being read.
     pub(crate) fn receiver() -> Option<Self> {
         RECEIVER.try_with(Self::clone).ok()
+    }
+
+    /// Returns a function that stops a child of the root, without waiting for its end.
+    pub(crate) fn stopper(&self, child: HeaderRef) -> impl FnOnce() + Send + use<> {
+        let root = Arc::clone(self.shared_root());
+        move || drop(root.stop_owned(&[child], Signal::Shutdown))
     }
 
     pub(crate) fn repetitions(&self) -> &Repetitions {

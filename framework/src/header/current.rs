@@ -17,6 +17,7 @@ use std::ptr::NonNull;
 
 use crate::header::deadlock::{Callee, WaitEdge};
 use crate::header::exit::ExitReason;
+use crate::header::open_work::{OpenWork, WorkKind};
 use crate::header::ref_name::RefName;
 use crate::header::{Header, HeaderRef, pins};
 use crate::id::ActorId;
@@ -39,7 +40,7 @@ struct ActorFrame {
     header: NonNull<Header>,
     incarnation: u64,
     role: Role,
-    /// Whether `actor::turn::sends` watches the messages that this code sends, and the tasks and
+    /// Whether `actor::outputs` watches the messages that this code sends, and the tasks and
     /// actors that it starts. That module either counts them or forbids them.
     is_counted: bool,
 }
@@ -48,9 +49,9 @@ struct ActorFrame {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Role {
     Turn,
-    /// A turn whose replies and messages wait in a queue, the actor's *gate*, until the turn's
-    /// saves are confirmed.
-    Pipelined,
+    /// A turn of an actor with a store. Its replies and messages may have to wait in a queue, the
+    /// actor's *gate*, until the turn's write is confirmed.
+    Gated,
     /// Code that runs concurrently with the actor's turns. Unlike a turn, it may call the actor.
     Beside,
     /// As `Beside`, for a task or a thread that ends with the incarnation.
@@ -59,7 +60,7 @@ enum Role {
 
 impl ActorFrame {
     fn is_turn(&self) -> bool {
-        matches!(self.role, Role::Turn | Role::Pipelined)
+        matches!(self.role, Role::Turn | Role::Gated)
     }
 
     fn actor(&self) -> &dyn ActingActor {
@@ -212,6 +213,10 @@ impl Current {
         &self.header
     }
 
+    pub(crate) fn open_work(&self, kind: WorkKind) -> OpenWork {
+        OpenWork::new(self.header.clone(), kind)
+    }
+
     /// Returns the reason why the incarnation ends; `None` until it begins to end.
     pub(crate) fn ending(&self) -> Option<ExitReason> {
         self.header.ending(self.incarnation)
@@ -272,19 +277,15 @@ pub(crate) fn is_stopping() -> bool {
     with(|header, _| header.signals.signal().is_some()).unwrap_or(false)
 }
 
-/// True in a pipelined method, but not in another actor that the method runs inline.
+/// True within [`gated`], but not in another actor that runs inline there.
 #[inline]
-pub(crate) fn is_pipelined() -> bool {
-    with(|_, frame| frame.role == Role::Pipelined).unwrap_or(false)
+pub(crate) fn is_gated() -> bool {
+    with(|_, frame| frame.role == Role::Gated).unwrap_or(false)
 }
 
-/// Runs `f` as a part of the present turn, in which [`is_pipelined`] has this value.
-pub(crate) fn with_pipelined<R>(is_pipelined: bool, f: impl FnOnce() -> R) -> R {
-    let role = if is_pipelined {
-        Role::Pipelined
-    } else {
-        Role::Turn
-    };
+/// Runs `f` as a part of the present turn, in which [`is_gated`] is true.
+pub(crate) fn gated<R>(f: impl FnOnce() -> R) -> R {
+    let role = Role::Gated;
     // The copied frame stays valid: the code that made the outer frame borrows the actor until
     // after this function has returned.
     match with(|_, frame| frame).filter(ActorFrame::is_turn) {

@@ -16,6 +16,7 @@ use std::any::Any;
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use crate::header::exit::log_failure;
 use crate::header::{Header, HeaderRef};
@@ -87,6 +88,19 @@ struct Edges {
 /// The edges from one actor: the calls that its turn waits for now.
 #[derive(Default)]
 pub(crate) struct WaitEdges(Mutex<Edges>);
+
+impl Header {
+    /// The calls that the current handler waits for, if any handler ever waited for one.
+    pub(crate) fn waits(&self) -> Option<&WaitEdges> {
+        self.rare.get().map(|rare| &rare.waits)
+    }
+
+    /// Returns the calls that the handler waits for, so that the thread running it can add one.
+    pub(crate) fn note_waits(&self) -> &WaitEdges {
+        self.has_waited.store(true, Ordering::Relaxed);
+        &self.rare().waits
+    }
+}
 
 impl WaitEdges {
     /// Removes all edges, because the turn is over. The actor may keep unfinished calls for a later

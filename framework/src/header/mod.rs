@@ -8,6 +8,7 @@
 //! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
 //! label, header_ref    the actor's name in reports; references to a header
 //! busy, open_work      whether a handler is waiting; background work that a stop waits for
+//! init_casts           the delayed casts of an `#[init]`, which may run again
 //! eviction, pins       ending an idle actor early; which incarnation may handle a message
 //! address, ref_name    the number and the name by which other nodes know the actor
 //! confined, loom_tests the names whose keys must not be logged; tests of races between threads
@@ -26,6 +27,7 @@ pub(crate) mod deadlock;
 pub(crate) mod eviction;
 pub(crate) mod exit;
 mod header_ref;
+pub(crate) mod init_casts;
 pub(crate) mod label;
 pub(crate) mod life;
 pub(crate) mod link;
@@ -111,6 +113,7 @@ struct Rare {
     number: OnceLock<u64>,
     named: OnceLock<Named>,
     work: open_work::WorkCounts,
+    init: Mutex<init_casts::InitState>,
     /// An [`Eviction`](eviction::Eviction).
     eviction: AtomicU8,
 }
@@ -449,17 +452,6 @@ impl Header {
     #[inline]
     pub(crate) fn token(&self) -> FencingToken {
         self.lease().map_or(FencingToken::NONE, |lease| lease.token)
-    }
-
-    /// The calls that the current handler waits for, if any handler ever waited for one.
-    pub(crate) fn waits(&self) -> Option<&WaitEdges> {
-        self.rare.get().map(|rare| &rare.waits)
-    }
-
-    /// Returns the calls that the handler waits for, so that the thread running it can add one.
-    pub(crate) fn note_waits(&self) -> &WaitEdges {
-        self.has_waited.store(true, Ordering::Relaxed);
-        &self.rare().waits
     }
 
     /// Notes that a handler is over. The actor then waits for nothing, even if it keeps unfinished

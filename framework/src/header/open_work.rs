@@ -9,6 +9,8 @@
 //! the attempt of an effect  only a move waits              leaves it     leaves it
 //! the task of a method      cuts it                        cuts it       waits
 //! an attached stream        cuts it                        is put off    is put off
+//! a delayed cast            cuts it                        is put off    cuts it
+//! a cast in the mailbox     waits, if there is a store     is put off    is put off
 //! ```
 //!
 //! Each cell says what the end does about the work. An end *waits* for at most the actor's
@@ -33,6 +35,7 @@ use super::{Header, HeaderRef};
 use crate::lease::Lease;
 use crate::lease::freeze::FreezeState;
 use crate::metrics;
+use crate::mutations::ActorMutation;
 use crate::runtime::log_limiter::log_limited;
 use crate::runtime::sync::Mutex;
 
@@ -63,6 +66,7 @@ pub(crate) enum WorkKind {
     Source,
     Port,
     Task,
+    DelayedCast,
 }
 
 /// The open work of one actor.
@@ -71,7 +75,7 @@ pub(super) struct WorkCounts {
     /// The number of `OpenWork` values of each `WorkKind`. Work that ends lowers its count and then
     /// reads the signals, while the message loop reads the signals and then the counts. All these
     /// accesses are sequentially consistent, so the loop never waits for work that is over.
-    by_kind: [AtomicU32; 4],
+    by_kind: [AtomicU32; 5],
     stop: Mutex<Option<Box<Stop>>>,
 }
 
@@ -85,6 +89,26 @@ struct Stop {
     wait: Option<Wait>,
     /// The length of the wait, once it is over.
     waited: Option<Duration>,
+    backlog: Backlog,
+}
+
+/// The messages that a stopping actor still takes from its mailbox. It takes them in rounds: first
+/// those that have waited at the request to stop, and then those that have arrived meanwhile, for
+/// as long as each round is smaller than the last. So later casts cannot keep the actor running.
+#[derive(Default)]
+struct Backlog {
+    round: Option<usize>,
+    left: usize,
+}
+
+impl Backlog {
+    /// Returns whether the actor must take one more of the `waiting` messages.
+    fn remains(&mut self, waiting: usize) -> bool {
+        if self.left == 0 && self.round.is_none_or(|it| waiting < it) {
+            (self.round, self.left) = (Some(waiting), waiting);
+        }
+        waiting > 0 && self.left > 0 && !ActorMutation::DropsAcceptedCasts.is_planted()
+    }
 }
 
 struct Wait {
@@ -144,9 +168,9 @@ impl Drop for OpenWork {
         match self.kind.filter(|_| !*self.is_finished.get_mut()) {
             Some(WorkKind::Pipe) => report_cut(&self.header, "pipe"),
             Some(WorkKind::Source) => report_cut(&self.header, "source"),
-            // No report is needed: the caller at a port gets an error, and a task reports its own
-            // loss.
-            Some(WorkKind::Port | WorkKind::Task) | None => {}
+            // No report is needed: the caller at a port gets an error, and a task or a delayed cast
+            // reports its own loss.
+            Some(WorkKind::Port | WorkKind::Task | WorkKind::DelayedCast) | None => {}
         }
         self.close();
     }
@@ -192,6 +216,7 @@ impl Header {
                 owes_grace: has_hook,
                 wait: None,
                 waited: None,
+                backlog: Backlog::default(),
             }));
         }
     }
@@ -201,12 +226,13 @@ impl Header {
     ///
     /// During the shutdown of a whole system, `since` may be an earlier instant. If only pipes and
     /// sources are open, the time counts from that instant, so that the waits of actors which stop
-    /// one by one do not add up.
+    /// one by one do not add up. `backlog` is the number of messages that count as open work.
     #[cold]
     pub(crate) fn poll_open_work(
         &self,
         shutdown: Shutdown,
         since: Option<Instant>,
+        backlog: usize,
         task: &mut Context<'_>,
     ) -> Poll<()> {
         let mut stop = self.rare().work.stop.lock();
@@ -214,7 +240,9 @@ impl Header {
             return Poll::Ready(());
         };
         let has_port = stop.awaits_ports && self.has_open(WorkKind::Port);
-        if !has_port && !self.has_open(WorkKind::Pipe) && !self.has_open(WorkKind::Source) {
+        let has_backlog = stop.backlog.remains(backlog);
+        let has_pipe = self.has_open(WorkKind::Pipe) || self.has_open(WorkKind::Source);
+        if !has_port && !has_backlog && !has_pipe {
             return Poll::Ready(());
         }
         let limit = match shutdown {
@@ -222,7 +250,7 @@ impl Header {
             Shutdown::After(time) => time / 5 * 4,
             Shutdown::Kill | Shutdown::Infinity => shutdown.time_for_work(),
         };
-        let since = since.filter(|it| !has_port && *it < stop.since);
+        let since = since.filter(|it| !has_port && !has_backlog && *it < stop.since);
         let deadline = since.unwrap_or(stop.since) + limit.min(WAIT_MAX);
         if Instant::now() < deadline {
             let wait = stop.wait.get_or_insert_with(|| Wait {
@@ -239,6 +267,14 @@ impl Header {
             shared.note_port_given_up();
         }
         Poll::Ready(())
+    }
+
+    /// Notes that an actor which was told to shut down has taken an item from its mailbox.
+    #[cold]
+    pub(crate) fn note_taken_in_shutdown(&self) {
+        if let Some(stop) = &mut *self.rare().work.stop.lock() {
+            stop.backlog.left = stop.backlog.left.saturating_sub(1);
+        }
     }
 
     pub(crate) fn open_work_deadline(&self) -> Option<Instant> {

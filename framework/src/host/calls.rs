@@ -5,11 +5,11 @@ use rkyv::util::AlignedVec;
 
 use crate::__private::{HasReply, encode_reply_of};
 use crate::actor::Actor;
-use crate::actor::durable::once::{EncodedCall, FailedCall};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Method, Request};
 use crate::actor::system::System;
+use crate::durable::once::{EncodedCall, FailedCall};
 use crate::header::ref_name::RefName;
 use crate::message::codec::{Codec, Coded};
 use crate::message::form::Form;
@@ -46,7 +46,7 @@ pub trait ArchivedMethod: Method {
 }
 
 impl<M: Method + HasReply<Reply = <M as Method>::Reply>> ArchivedMethod for M {
-    const IS_MUT: bool = <M as HasReply>::IS_MUT;
+    const IS_MUT: bool = M::KIND.is_mut;
 
     fn archive_reply(reply: &<M as Method>::Reply) -> Result<Body, EncodeError> {
         saved_form(&|buf| encode_reply_of::<M>(reply, buf))

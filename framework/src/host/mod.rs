@@ -83,10 +83,11 @@ pub use self::work::{
     evict, is_busy, is_in_actor, is_in_stopping_actor, messages_of_idle, on_exit,
     open_work_deadline, set_evicted,
 };
-pub use crate::actor::durable::{StateView, read_state};
 pub use crate::actor::refs::held_casts::CastLimits;
 pub use crate::actor::refs::redirect::EarlyRedirector;
 pub use crate::actor::start::watch::StartWatch;
+pub use crate::durable::field::read_state;
+pub use crate::durable::view::StateView;
 pub use crate::header::confined::{hide_keys_of, hides_keys_of};
 pub use crate::header::ref_name::RefName;
 pub use crate::lease::freeze::Freeze;
@@ -115,13 +116,14 @@ pub use self::index_rows::{
 pub use crate::storage::StateIndexes;
 
 // Effects.
-pub use crate::actor::durable::{EffectFunction, MovingEffects};
+pub use crate::durable::effects::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
 // Steps of workflows, whose types their actor does not know.
 pub use self::steps::{SavedTrace, convert_any, read_any, without_requests, workflow_types};
-pub use crate::actor::durable::autosave::Autosaved;
-pub use crate::actor::durable::{EncodedMessage, UnsavedEffect};
+pub use crate::durable::autosave::Autosaved;
+pub use crate::durable::effects::UnsavedEffect;
+pub use crate::durable::sends::EncodedMessage;
 pub use crate::storage::{AnyAnswer, AnyValue};
 
 // Calls in JSON.
@@ -129,7 +131,7 @@ pub use self::calls::{
     ArchivedMethod, archive_value, call_by_name, methods_of, read_value, schema_of,
 };
 pub use crate::__private::HasMethods;
-pub use crate::actor::durable::once::{EncodedCall, FailedCall};
+pub use crate::durable::once::{EncodedCall, FailedCall};
 pub use crate::message::body::{Body, EncodeError};
 #[cfg(feature = "from-json")]
 pub use crate::message::schema::JsonError;
@@ -162,9 +164,11 @@ pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work, tr
 pub use crate::runtime::private_files::{create_private_dirs, private_file};
 
 // Bounds and parts of public signatures that no program has to name.
-pub use crate::actor::durable::{DurableMessage, MethodTaking, Stateful};
 pub use crate::actor::refs::raw_ref::RawRef;
 pub use crate::actor::{ActorHandle, Addressable};
+pub use crate::durable::callbacks::MethodTaking;
+pub use crate::durable::field::Stateful;
+pub use crate::durable::sends::DurableMessage;
 pub use crate::header::policy::Policy;
 pub use crate::remote::node_table::NodeFinder;
 pub use crate::remote::refs::ActorAddress;

@@ -3,8 +3,8 @@
 
 use tracing::Span;
 
+use crate::actor::outputs;
 use crate::actor::system::System;
-use crate::actor::turn::sends;
 use crate::message::schema::{Schema, Subject};
 use crate::message::{Body, Storable};
 use crate::storage::{AnyValue, StoredTypes};
@@ -77,5 +77,5 @@ pub fn convert_any(
 /// Runs `code` on behalf of the present actor, and forbids it to send messages: each call or cast
 /// panics before it is sent.
 pub fn without_requests<R>(code: impl FnOnce() -> R) -> R {
-    sends::forbidden(code)
+    outputs::forbidden(code)
 }

@@ -29,7 +29,7 @@ pub enum Freeze {
     AllWork,
 }
 
-/// Returns whether a pipelined actor has no pending save or output. Its outputs wait in a queue,
+/// Returns whether an autosaved actor has no pending save or output. Its outputs wait in a queue,
 /// the *gate*, until its saves are confirmed, so this checks that the gate is empty.
 type GateCheck = Box<dyn Fn() -> bool + Send + Sync>;
 

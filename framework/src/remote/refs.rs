@@ -17,8 +17,6 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 
 use crate::actor::cell::ActorCell;
 use crate::actor::context::Context;
-use crate::actor::durable::EffectRunners;
-use crate::actor::durable::once::AnyRef;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::RedirectTarget;
@@ -27,6 +25,8 @@ use crate::actor::request::guard::UntrustedSender;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
 use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
+use crate::durable::effects::EffectRunners;
+use crate::durable::once::AnyRef;
 use crate::header::current;
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, RefName, SEPARATOR};

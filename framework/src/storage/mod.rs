@@ -6,7 +6,7 @@
 //! random id, its *space*. Changed entries are first saved in the record, as its *tail*, and are
 //! later *written back*: stored as *rows* outside of the record.
 //!
-//! This module does not depend on actors, contexts or systems. `actor/durable/` gives actors their
+//! This module does not depend on actors, contexts or systems. `durable/` gives actors their
 //! methods for this data, and calls [`OpenRecord`] and [`Receipts`].
 //!
 //! ```text

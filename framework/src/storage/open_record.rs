@@ -26,7 +26,7 @@ pub(crate) type MakeCourier = Box<dyn Fn() -> Option<Courier> + Send + Sync>;
 pub(crate) struct OpenRecord {
     store: Arc<dyn StateStore>,
     /// A write that changes only reminders must repeat the state, so the state is kept too.
-    /// Pipelined methods see their saves here before those are confirmed.
+    /// Later turns see the saves here before those are confirmed.
     state: Option<StoredState>,
     /// The rest of those contents. `None` if it is empty, as it is for most actors.
     extras: Option<Box<Extras>>,
@@ -97,7 +97,7 @@ impl OpenRecord {
         Ok(())
     }
 
-    /// Writes these changes to the store. With a `gate`, which pipelined methods use, only hands
+    /// Writes these changes to the store. With a `gate`, only hands
     /// the save to the gate, which writes it later. The future returns the new contents, to be
     /// passed to [`accept`](Self::accept). `serving` is the number of the reminder whose handler is
     /// running.
@@ -123,28 +123,6 @@ impl OpenRecord {
                 let (record, save) = record.finish();
                 store.save(record).await?;
                 save.confirm();
-            }
-            Ok(next)
-        })
-    }
-
-    /// As [`write`](Self::write), for changes that reach the store only with the next write.
-    pub(crate) fn stage(
-        &mut self,
-        changes: Vec<Change>,
-        serving: Option<u64>,
-    ) -> Storing<Contents> {
-        let applying = self.apply(changes, serving);
-        let (entries, bytes_max) = (self.entries().cloned(), self.store.bytes_max());
-        Box::pin(async move {
-            let (next, adds_value) = applying.await?;
-            // A save that adds values must wait until the tail has room (T10). The next write
-            // cannot tell that these values were added, so the wait happens here.
-            if let Some(entries) = entries.filter(|_| adds_value) {
-                let record = UnwrittenRecord::new(&next, Some(Arc::clone(&entries)));
-                entries
-                    .wait_for_room(&record, bytes_max, true, None)
-                    .await?;
             }
             Ok(next)
         })
@@ -381,6 +359,10 @@ impl OpenRecord {
     pub(crate) fn has_reminder(&self, number: u64) -> bool {
         let reminders = &self.extras().reminders;
         reminders.iter().any(|it| it.number == number)
+    }
+
+    pub(crate) fn has_reminder_named(&self, name: &str) -> bool {
+        self.extras().reminders.iter().any(|it| it.name == name)
     }
 
     /// Returns whether a restore keeps the reminders back (B13).

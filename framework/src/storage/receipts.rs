@@ -44,8 +44,6 @@ pub(crate) struct Receipts {
     /// The receipt of the current attempt. It is set from the start of the attempt's method until a
     /// write with the receipt is confirmed, or the attempt is closed.
     open: Option<Box<Receipt>>,
-    /// Whether the method of the current attempt has asked for its reply to be saved.
-    saves_reply: bool,
     /// The keys of the receipts that the next attempt prefetches from the store, in one request.
     expected: BTreeSet<RowKey>,
     /// The time for which an idempotency key is kept.
@@ -80,7 +78,6 @@ impl Default for Receipts {
     fn default() -> Self {
         Self {
             open: None,
-            saves_reply: false,
             expected: BTreeSet::new(),
             key_lifetime: RECEIPT_LIFETIME,
         }
@@ -145,7 +142,7 @@ impl Receipts {
             }
             ReceivedAttempt::Items(batch, _) => admit_items(record, now, batch)?,
         };
-        (self.open, self.saves_reply) = (Some(Box::new(receipt)), false);
+        self.open = Some(Box::new(receipt));
         Ok(())
     }
 
@@ -172,13 +169,8 @@ impl Receipts {
         })
     }
 
-    /// Notes that the method has asked for its reply to be saved.
-    pub(crate) fn save_reply(&mut self) {
-        self.saves_reply = true;
-    }
-
-    /// Notes the reply of the method. Returns whether the method has asked for it to be saved.
-    pub(crate) fn finish(&mut self, reply: Option<Body>) -> bool {
+    /// Notes the reply of the method, which the next write saves.
+    pub(crate) fn finish(&mut self, reply: Option<Body>) {
         if let Some(Receipt::Key(saved, method)) = self.open.as_deref_mut() {
             let shape = StoredState::shape_for(method.shape);
             saved.reply = reply.map(|it| StoredState {
@@ -186,7 +178,6 @@ impl Receipts {
                 bytes: it.as_bytes().to_vec(),
             });
         }
-        self.is_open() && self.saves_reply
     }
 
     /// Ends the open attempt, so that later writes do not have its receipt.

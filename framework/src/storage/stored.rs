@@ -63,6 +63,11 @@ impl StoredState {
         ))
     }
 
+    /// Returns whether the state was saved as a `T`.
+    pub(crate) fn is_of<T: Storable>(&self) -> bool {
+        (self.data()).is_some_and(|it| it.has_shape_of(&T::STORED_SCHEMA.own().layout))
+    }
+
     /// Reads a state that was saved as a `T`. `None` if the type has another structure.
     ///
     /// # Errors

@@ -2,9 +2,10 @@
 
 use std::fmt;
 
-use crate::actor::durable::{NoEvents, Position, ReadError};
 use crate::actor::request::CallError;
-use crate::actor::turn::{ActorEnd, TurnFacts};
+use crate::durable::ReadError;
+use crate::durable::events::{NoEvents, Position};
+use crate::durable::turn::{ActorEnd, TurnFacts};
 use crate::header::exit::ExitReason;
 use crate::runtime::private_text::PrivateText;
 

@@ -4,7 +4,7 @@
 //! events after a position. Once the subscriber has caught up, the reply also has a stream of new
 //! events. Subscriptions are *equal* if they have the same actor, method and other arguments.
 //!
-//! The actor's side is in `actor/durable/events/`, and the rules S13 to S16 are in
+//! The actor's side is in `durable/events/`, and the rules S13 to S16 are in
 //! `docs/internals/streams.md`.
 //!
 //! ```text
@@ -30,10 +30,10 @@ pub use self::error::SubscriptionError;
 use self::relay::{Missed, Relay};
 use self::topic::{SharedPage, Topic};
 use crate::actor::Actor;
-use crate::actor::durable::{Events, Position};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::{Method, Request};
 use crate::actor::system::System;
+use crate::durable::events::{Events, Position};
 
 /// The events of an actor with their positions, each once and in order. [`System::subscribe`]
 /// returns it.

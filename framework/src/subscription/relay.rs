@@ -11,8 +11,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use crate::actor::durable::{LiveEvent, Position};
 use crate::actor::stream::{ReplyStream, StreamError};
+use crate::durable::events::{LiveEvent, Position};
 use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::log_limited;
 

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use tokio::runtime::Handle;
+
 use super::Flags;
 use super::child_info::ChildInfo;
 use super::error::ChildError;
@@ -10,16 +12,15 @@ use super::request::{ChildSelector, RequestSender, SupervisorRequest};
 use super::spec::check_child;
 use super::state::SupervisorKind;
 use crate::actor::Actor;
-use crate::actor::durable::pipeline;
+use crate::actor::outputs;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::start::child::Child;
 use crate::actor::start::spec::Spec;
 use crate::actor::start::start_error::StartError;
 use crate::actor::system::System;
-use crate::actor::turn::sends;
-use crate::header::current;
 use crate::header::policy::ChildPolicy;
+use crate::header::{HeaderRef, current};
 
 /// Sends requests to a supervisor, and knows which children it may have.
 pub(crate) struct SupervisorClient {
@@ -36,10 +37,9 @@ impl SupervisorClient {
         id: Option<&str>,
         spec: C,
     ) -> Result<ActorRef<C::Actor>, StartError> {
-        sends::note();
-        if let Some(flushing) = pipeline::flush() {
-            flushing.await.map_err(StartError::not_saved)?;
-        }
+        outputs::supervisor_request()
+            .await
+            .map_err(StartError::not_saved)?;
         if !current::may_act() {
             return Err(StartError::LeaseExpired);
         }
@@ -58,6 +58,7 @@ impl SupervisorClient {
             }
             (built, _) => built?.into_parts(),
         };
+        outputs::child(|| self.remover(child.header_ref()));
         let Err(error) = self.add(id, Arc::clone(&child)).await else {
             return Ok(actor);
         };
@@ -93,6 +94,23 @@ impl SupervisorClient {
             })
             .await
             .unwrap_or(Err(ChildError::Gone))
+    }
+
+    /// Returns a function that stops a child and removes it, without waiting.
+    fn remover(&self, child: HeaderRef) -> impl FnOnce() + Send + use<> {
+        let (requests, child) = (self.requests.clone(), ChildSelector::Header(child));
+        let runtime = Handle::current();
+        let removal = async move {
+            let terminate = |reply| SupervisorRequest::Terminate {
+                child: child.clone(),
+                waiting: Vec::new(),
+                reply,
+            };
+            // The child may have ended or failed to start, so an error means that nothing is left.
+            requests.call(terminate).await;
+            (requests.call(|reply| SupervisorRequest::Delete(child, reply))).await;
+        };
+        move || drop(runtime.spawn(removal))
     }
 
     /// Lists the children in start order. The list of a supervisor that is gone is empty.

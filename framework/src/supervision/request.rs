@@ -6,10 +6,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::child_info::ListedChild;
 use super::error::ChildError;
-use crate::actor::durable::pipeline;
+use crate::actor::outputs;
 use crate::actor::start::child::Child;
 use crate::actor::start::start_error::StartError;
-use crate::actor::turn::sends;
 use crate::header::{HeaderRef, WeakHeaderRef};
 
 /// The capacity of a supervisor's request queue. During a boot or a group restart, the supervisor
@@ -77,10 +76,7 @@ impl RequestSender {
         &self,
         request: impl FnOnce(oneshot::Sender<T>) -> SupervisorRequest,
     ) -> Option<T> {
-        sends::note();
-        if let Some(flushing) = pipeline::flush() {
-            flushing.await.ok()?;
-        }
+        outputs::supervisor_request().await.ok()?;
         let header = self.header.upgrade()?;
         let (reply, answer) = oneshot::channel();
         let answered = async {

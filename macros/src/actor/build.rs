@@ -13,6 +13,7 @@ use super::model::{Actor, Hook, Hooks, Message, Options, with_names};
 use super::parse::{ImplInput, ItemInput, MethodInput};
 use super::policy_keys;
 use super::self_type::SelfType;
+use super::{early_exit, upgrade};
 use crate::attr;
 use crate::diag::Problems;
 
@@ -168,7 +169,7 @@ fn generics(input: &ImplInput, ty: &SelfType) -> Generics {
     generics
 }
 
-/// Checks the attributes `#[pipelined]` and `#[was]`. Returns the method without those that are
+/// Checks the attribute `#[was]`. Returns the method without the attributes that are
 /// misplaced, so that the compiler does not report them a second time.
 fn checked_marks(method: &MethodInput, problems: &mut Problems) -> MethodInput {
     let mut checked = method.clone();
@@ -183,15 +184,10 @@ fn checked_marks(method: &MethodInput, problems: &mut Problems) -> MethodInput {
         );
         checked.attrs.retain(|it| it != attribute);
     }
-    for attribute in with_names(&method.attrs, &["pipelined"]) {
-        if is_misplaced {
-            problems.at(
-                attribute,
-                "only a message can be pipelined, and no hook or private method: remove this",
-            );
-            checked.attrs.retain(|it| it != attribute);
-        } else if attribute.meta.require_path_only().is_err() {
-            problems.at(attribute, "`#[pipelined]` takes no arguments: remove them");
+    upgrade::remove_pipelined(&mut checked.attrs, problems);
+    for argument in &mut checked.sig.inputs {
+        if let FnArg::Typed(typed) = argument {
+            upgrade::replace_saved(&mut typed.attrs, problems);
         }
     }
     checked
@@ -280,10 +276,13 @@ fn add_hook(hooks: &mut Hooks, hook: Hook, problems: &mut Problems) {
 fn as_message(method: &MethodInput) -> TokenStream {
     let mut method = allow_unused_context(method.clone());
     method.attrs.retain(|it| {
-        !["reminded", "pipelined", "was"]
+        !["reminded", "was"]
             .iter()
             .any(|name| it.path().is_ident(name))
     });
+    if let Some(body) = early_exit::guarded_body(&method) {
+        method.body = body;
+    }
     quote!(#[allow(unreachable_pub, clippy::needless_pass_by_value, clippy::unnecessary_wraps, clippy::unused_self)] #method)
 }
 
@@ -295,8 +294,8 @@ fn as_hook(method: &MethodInput) -> TokenStream {
     quote!(#[allow(clippy::needless_pass_by_value, clippy::unnecessary_wraps, clippy::unused_self)] #method)
 }
 
-/// Allows the context parameter to be unused. Also removes `#[saved]` and `#[autosaved]` from the
-/// parameters, because the compiler does not know these attributes.
+/// Allows the context parameter to be unused. Also removes `#[autosaved]` from the parameters,
+/// because the compiler does not know that attribute.
 fn allow_unused_context(mut method: MethodInput) -> MethodInput {
     for argument in &mut method.sig.inputs {
         if let FnArg::Typed(typed) = argument {

@@ -54,23 +54,13 @@ pub(super) fn bounds(actor: &Actor) -> Vec<WherePredicate> {
     bounds
 }
 
-/// Returns the types that a generic actor saves, or exchanges with other nodes.
+/// Returns the types that a generic actor exchanges with other nodes.
 fn archived_types(actor: &Actor) -> Vec<Type> {
     if !actor.is_generic() {
         return Vec::new();
     }
     // The problems are discarded, because the validation has already reported them.
     let (mut all, problems) = (Vec::new(), &mut Problems::default());
-    let params = actor.hooks.init.iter().flat_map(|it| &it.params);
-    for param in params.filter(|it| it.saved().is_some()) {
-        let states = param
-            .saved_type()
-            .cloned()
-            .into_iter()
-            .chain(param.saved_from(problems));
-        // A type parameter that is the whole state only has to be `Storable`, so it gets no bound.
-        all.extend(states.filter(|it| !is_parameter(it, &actor.generics)));
-    }
     let archived = |param: &Param| match &param.kind {
         ParamKind::Archived(ty) => ty.clone(),
         _ => param.ty.clone(),

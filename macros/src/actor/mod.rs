@@ -7,10 +7,12 @@
 //! ```
 //!
 //! The names between the arrows are the modules that the input passes through. `build` produces the
-//! types of `model`. Three modules help: `names` derives the names of variants, `self_type`
-//! replaces `Self`, and `encoding` chooses how arguments and replies are encoded.
+//! types of `model`. Four modules help: `names` derives the names of variants, `self_type`
+//! replaces `Self`, `encoding` chooses how arguments and replies are encoded, and `early_exit`
+//! guards the bodies that have a `?`.
 
 mod build;
+mod early_exit;
 mod encoding;
 mod expand;
 mod model;
@@ -20,6 +22,7 @@ mod policy;
 pub(crate) mod policy_keys;
 mod saved_state;
 mod self_type;
+mod upgrade;
 mod validate;
 
 use proc_macro2::TokenStream;

@@ -165,6 +165,11 @@ impl Message {
         matches!(kind, Some(syn::ReceiverKind::Reference(_, _, Some(_))))
     }
 
+    /// Returns whether the method takes the context or a reply port.
+    pub(crate) fn may_stage(&self) -> bool {
+        self.params.iter().any(|it| !it.is_argument())
+    }
+
     /// Returns the type that a call is answered with.
     pub(crate) fn reply(&self) -> &Type {
         self.port().unwrap_or(&self.output)
@@ -196,34 +201,9 @@ impl Param {
         !matches!(self.kind, ParamKind::Context | ParamKind::Port(_))
     }
 
-    /// Returns the `#[saved]` of the parameter, if it has one.
+    /// Returns the `#[autosaved]` of the parameter, if it has one.
     pub(crate) fn saved(&self) -> Option<&Attribute> {
-        with_names(&self.attrs, super::saved_state::MARKS)
-            .into_iter()
-            .next()
-    }
-
-    pub(crate) fn is_autosaved(&self) -> bool {
-        (self.saved()).is_some_and(|it| it.path().is_ident("autosaved"))
-    }
-
-    /// Returns the earlier types of the saved state: `Old` of `#[saved(from = Old)]`.
-    pub(crate) fn saved_from(&self, problems: &mut Problems) -> Vec<Type> {
-        let Some(saved) = self.saved() else {
-            return Vec::new();
-        };
-        attr::types(saved, "from", "OldState", problems)
-    }
-
-    /// Returns the type of the saved state: `T` of the parameter's `Option<T>`.
-    pub(crate) fn saved_type(&self) -> Option<&Type> {
-        // An autosaved state is always a field of the struct, and the parameter has that field's
-        // type. So an `Option` here is the state itself, and must not be unwrapped.
-        if self.is_autosaved() {
-            return None;
-        }
-        let segment = last_segment(&self.ty).filter(|segment| segment.ident == "Option")?;
-        type_argument(segment)
+        self.attrs.iter().find(|it| super::saved_state::is_mark(it))
     }
 }
 

@@ -89,7 +89,7 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
     }
 }
 
-/// Returns the item without `#[saved]`, and the field that had it.
+/// Returns the item without `#[autosaved]`, and the field that had it.
 fn without_marks(item: &TokenStream, problems: &mut Problems) -> (TokenStream, Option<SavedField>) {
     match syn::parse2(item.clone()) {
         Ok(syn::Item::Struct(mut item)) => {
@@ -97,10 +97,11 @@ fn without_marks(item: &TokenStream, problems: &mut Problems) -> (TokenStream, O
             (item.into_token_stream(), field)
         }
         Ok(syn::Item::Enum(mut item)) => {
-            let variants = item.variants.iter_mut();
-            for (_, mark) in variants.flat_map(|it| take_marks(&mut it.fields)) {
-                let text = "only a struct can have a saved field: make this enum the type of one";
-                problems.at(mark, text);
+            let text = "only a struct can have a saved field: make this enum the type of one";
+            for variant in &mut item.variants {
+                for (_, mark) in take_marks(&mut variant.fields, problems) {
+                    problems.at(mark, text);
+                }
             }
             (item.into_token_stream(), None)
         }

@@ -1,43 +1,40 @@
-//! Generates the code for a saved state: a field of the struct or a parameter of `#[init]`.
+//! Generates the code for a saved state, which is a field of the struct.
 
 use proc_macro2::TokenStream;
 use quote::{quote, quote_spanned};
 use syn::spanned::Spanned;
 use syn::{Attribute, Fields, Generics, Ident, Member, Type};
 
+use super::model::{last_segment, type_argument};
 use super::self_type::SelfType;
-use super::{allow_lints, with_names};
+use super::{allow_lints, upgrade, with_names};
 use crate::attr;
 use crate::diag::Problems;
 
-/// The error for a second `#[saved]`.
+/// The error for a second `#[autosaved]`.
 pub(super) const ONE_STATE: &str =
     "an actor has one saved state: put both parts into a struct with `#[message]`";
 
-/// The attributes that mark a saved state.
-pub(super) const MARKS: &[&str] = &["saved", "autosaved"];
-
 pub(super) fn is_mark(attribute: &Attribute) -> bool {
-    MARKS.iter().any(|it| attribute.path().is_ident(it))
+    attribute.path().is_ident("autosaved")
 }
 
-/// The type of a state, and the earlier types of `#[saved(from = Old)]`.
-pub(super) struct StateTypes {
-    pub(super) own: Type,
-    pub(super) older: Vec<Type>,
+/// The type of a state, and the earlier types of `#[autosaved(from = Old)]`.
+struct StateTypes {
+    own: Type,
+    older: Vec<Type>,
 }
 
-/// The field with `#[saved]`, among all fields of its struct.
+/// The field with `#[autosaved]`, among all fields of its struct.
 pub(super) struct SavedField {
     member: Member,
     types: StateTypes,
-    is_autosaved: bool,
     all: Fields,
 }
 
 impl StateTypes {
     /// Generates the value of `Actor::SAVED_SCHEMAS`.
-    pub(super) fn schemas(&self) -> TokenStream {
+    fn schemas(&self) -> TokenStream {
         let types = std::iter::once(&self.own).chain(&self.older);
         quote!({
             use ::quorate::__private::NoShape as _;
@@ -45,18 +42,26 @@ impl StateTypes {
         })
     }
 
-    /// Generates a constant that detects a state which both the struct and its `#[init]` declare.
-    /// The macro sees only one of the two at a time, so each expansion defines this constant. The
-    /// compiler then reports the duplicate and quotes its name, which says what to do.
-    pub(super) fn only_one(&self) -> TokenStream {
-        quote_spanned! {self.own.span()=>
-            #[allow(dead_code, non_upper_case_globals)]
-            const has_a_saved_field__let_init_take_its_type_without_Option: () = ();
-        }
+    /// Returns `State` if the type is `Option<State>`.
+    fn within_option(&self) -> Option<&Type> {
+        type_argument(last_segment(&self.own).filter(|it| it.ident == "Option")?)
     }
 
-    /// Generates the body of the impl of `Stateful`.
-    pub(super) fn read_older(&self) -> Option<TokenStream> {
+    /// Generates the function of `Stateful` that encodes an `Option`.
+    fn encode(&self) -> Option<TokenStream> {
+        let (own, _) = (&self.own, self.within_option()?);
+        Some(quote! {
+            fn encode(
+                __state: &#own,
+                __saved: ::core::option::Option<&::quorate::durable::StoredState>,
+            ) -> ::core::result::Result<::quorate::durable::StoredState, ::quorate::__private::EncodeError> {
+                ::quorate::__private::encode_optional(__state, __saved)
+            }
+        })
+    }
+
+    /// Generates the function of `Stateful` that converts older states.
+    fn read_older(&self) -> Option<TokenStream> {
         let Self { own, older } = self;
         let reads = older.iter().map(|older| {
             // `__saved` is quoted separately, so that it keeps the macro's span. With the span of a
@@ -78,11 +83,12 @@ impl StateTypes {
     }
 }
 
-/// Removes each `#[saved]` and `#[autosaved]`, because the compiler does not know them. Returns
-/// these attributes, each with the index of its field.
-pub(super) fn take_marks(fields: &mut Fields) -> Vec<(usize, Attribute)> {
+/// Removes each `#[autosaved]`, because the compiler does not know it. Returns these attributes,
+/// each with the index of its field.
+pub(super) fn take_marks(fields: &mut Fields, problems: &mut Problems) -> Vec<(usize, Attribute)> {
     let mut marks = Vec::new();
     for (index, field) in fields.iter_mut().enumerate() {
+        upgrade::replace_saved(&mut field.attrs, problems);
         let own = field.attrs.extract_if(.., |it| is_mark(it));
         marks.extend(own.map(|mark| (index, mark)));
     }
@@ -92,7 +98,7 @@ pub(super) fn take_marks(fields: &mut Fields) -> Vec<(usize, Attribute)> {
 impl SavedField {
     /// Finds the field, and removes its attribute.
     pub(super) fn take(item: &mut syn::ItemStruct, problems: &mut Problems) -> Option<Self> {
-        let mut marks = take_marks(&mut item.fields).into_iter();
+        let mut marks = take_marks(&mut item.fields, problems).into_iter();
         let (index, mark) = marks.next()?;
         marks.for_each(|(_, second)| problems.at(second, ONE_STATE));
         let (member, field) = item.fields.members().zip(&item.fields).nth(index)?;
@@ -109,18 +115,16 @@ impl SavedField {
         let (ident, arguments) = (&item.ident, item.generics.split_for_impl().1);
         let actor = SelfType::new(&syn::parse_quote!(#ident #arguments))?;
         let older = attr::types(&mark, "from", "OldState", problems);
-        let types = StateTypes {
+        let mut types = StateTypes {
             own: actor.replace_in(&field.ty),
             older: older.iter().map(|it| actor.replace_in(it)).collect(),
         };
+        // An `Option<State>` also reads what was saved as `State`.
+        if let Some(plain) = types.within_option().filter(|it| !types.older.contains(it)) {
+            types.older.insert(0, plain.clone());
+        }
         let all = item.fields.clone();
-        let is_autosaved = mark.path().is_ident("autosaved");
-        Some(Self {
-            member,
-            types,
-            is_autosaved,
-            all,
-        })
+        Some(Self { member, types, all })
     }
 
     /// Adds the bounds that the generated impls of a generic struct need. The struct itself may
@@ -140,7 +144,7 @@ impl SavedField {
     /// Generates the constant `ActorPolicy::FIELD_WITH_SAVED`, which loads and encodes the field.
     pub(super) fn constant(&self) -> TokenStream {
         let (member, own, schemas) = (&self.member, &self.types.own, self.types.schemas());
-        let (allow_lints, is_autosaved) = (allow_lints(), self.is_autosaved);
+        let allow_lints = allow_lints();
         quote! {
             #allow_lints
             const FIELD_WITH_SAVED: ::core::option::Option<::quorate::__private::SavedField<Self>> =
@@ -150,10 +154,11 @@ impl SavedField {
                         __actor.#member = ::quorate::__private::load_field::<Self, #own>(__system, __saved)?;
                         ::core::result::Result::Ok(())
                     },
-                    encode: |__actor| {
-                        ::quorate::__private::encode_field::<Self, #own>(__actor.map(|__actor| &__actor.#member))
+                    encode: |__actor, __saved| {
+                        ::quorate::__private::encode_field::<Self, #own>(__actor.map(|__actor| &__actor.#member), __saved)
                     },
-                    is_autosaved: #is_autosaved,
+                    address: |__actor| (&raw const __actor.#member).addr(),
+                    size: ::core::mem::size_of::<#own>(),
                 });
         }
     }
@@ -164,22 +169,17 @@ impl SavedField {
         let (own, read_older) = (&self.types.own, self.types.read_older());
         let default = quote_spanned!(own.span()=> <#own as ::core::default::Default>::default());
         let start = generics.params.is_empty().then(|| self.start(ident));
-        let (allow_lints, only_one) = (allow_lints(), self.types.only_one());
-        let autosaved = (self.is_autosaved).then(
-            || quote!(impl #params ::quorate::__private::Autosaved for #ident #arguments #clause {}),
-        );
+        let (allow_lints, encode) = (allow_lints(), self.types.encode());
         quote! {
             #allow_lints
             const _: () = {
-                impl #params #ident #arguments #clause { #only_one }
-
-                impl #params ::quorate::__private::Stateful<#own> for #ident #arguments #clause { #read_older }
-
-                impl #params ::quorate::__private::HasSavedField<#own> for #ident #arguments #clause {
+                impl #params ::quorate::__private::Stateful<#own> for #ident #arguments #clause {
                     fn first_state() -> #own { #default }
+                    #read_older
+                    #encode
                 }
 
-                #autosaved
+                impl #params ::quorate::__private::Autosaved for #ident #arguments #clause {}
 
                 #start
             };
@@ -207,7 +207,7 @@ impl SavedField {
             {
                 fn start() -> Self {
                     Self {
-                        #member: <Self as ::quorate::__private::HasSavedField<#own>>::first_state(),
+                        #member: <Self as ::quorate::__private::Stateful<#own>>::first_state(),
                         #(#members: <#types as #starts<'__any>>::start(),)*
                     }
                 }

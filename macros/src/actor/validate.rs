@@ -12,6 +12,7 @@ use syn::{GenericParam, Ident, ReceiverKind, Safety, Type};
 use super::model::{Actor, Hook, Message, Param, ParamKind, last_segment, type_argument};
 use super::names;
 use super::saved_state::ONE_STATE;
+use crate::attr;
 use crate::diag::Problems;
 use crate::{probe, types, was};
 
@@ -303,10 +304,12 @@ fn check_init(init: &Hook, actor: &Ident, problems: &mut Problems) {
     check_every_build(init, problems);
     let saved = init.params.iter().filter(|param| param.saved().is_some());
     for (index, param) in saved.enumerate() {
-        let older = param.saved_from(problems);
+        let older = param
+            .saved()
+            .map(|it| attr::types(it, "from", "OldState", problems));
         if index > 0 {
             problems.at(param.saved(), ONE_STATE);
-        } else if param.saved_type().is_none() && !older.is_empty() {
+        } else if older.is_some_and(|it| !it.is_empty()) {
             problems.at(
                 param.saved(),
                 "the field converts older states: write `from` in the attribute of that field",

@@ -4,7 +4,7 @@
 //!   reasons why a node cannot join, and `main_error` prints the errors of `main`.
 //! - `registrar`: makes the singletons and shards of the registered names. `in_cluster` gives
 //!   actors refs to those names, and `locator` finds the singletons and shards of other regions.
-//! - `send_by_name`: durable sends to the registered names. `workflows` registers workflows.
+//! - `workflows`: registers workflows.
 //! - `program_types`: the registered types, for the schema check; `indexes` has the indexes.
 //! - `confine`: the program's demand that the data of a place, such as `eu` in `carts@eu`, stays in
 //!   the regions of that place.
@@ -37,7 +37,6 @@ mod main_error;
 mod program_types;
 mod registrar;
 mod runtime;
-mod send_by_name;
 #[cfg(feature = "workflows")]
 mod workflows;
 
@@ -54,7 +53,6 @@ pub use in_cluster::{InCluster, InGroup, InPlace};
 pub use main_error::MainError;
 #[cfg(feature = "test-util")]
 pub(crate) use runtime::JoinOptions;
-pub use send_by_name::SendByName;
 
 #[cfg(feature = "cli")]
 pub(crate) use self::error::no_inspector;

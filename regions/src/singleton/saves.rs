@@ -1,8 +1,8 @@
 //! Saved states of the singletons that this node runs (L29 to L33).
 //!
 //! Each lease has a [`Saver`], which decides what to send to the regions. The lease of an actor
-//! without `#[saved]` gets a saver only if a region has saved data for the actor, or when the actor
-//! saves its first reminder. Otherwise the start of such an actor needs no request.
+//! without an `#[autosaved]` field gets a saver only if a region has saved data for the actor, or
+//! when the actor saves its first reminder. Otherwise the start of such an actor needs no request.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

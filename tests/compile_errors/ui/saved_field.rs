@@ -1,7 +1,7 @@
 use quorate::prelude::*;
 
 #[actor]
-pub struct Twice(#[saved] u64, #[saved] u32);
+pub struct Twice(#[autosaved] u64, #[autosaved] u32);
 
 #[actor]
 impl Twice {
@@ -12,7 +12,7 @@ impl Twice {
 
 #[actor]
 pub enum Door {
-    Open(#[saved] u64),
+    Open(#[autosaved] u64),
 }
 
 #[actor]
@@ -22,30 +22,19 @@ impl Door {}
 pub struct Book(u64);
 
 #[actor]
-pub struct WithoutDefault(#[saved] Book);
+pub struct WithoutDefault(#[autosaved] Book);
 
 #[actor]
 impl WithoutDefault {}
 
 #[actor]
-pub struct OtherField(#[saved] u64, Book);
+pub struct OtherField(#[autosaved] u64, Book);
 
 #[actor]
 impl OtherField {}
 
 #[actor]
-pub struct BothForms(#[saved] u64);
-
-#[actor]
-impl BothForms {
-    #[init]
-    fn new(#[saved] total: Option<u64>) -> Self {
-        Self(total.unwrap_or(0))
-    }
-}
-
-#[actor]
-pub struct Shifted(#[cfg(any())] u8, #[saved] u64, u64);
+pub struct Shifted(#[cfg(any())] u8, #[autosaved] u64, u64);
 
 #[actor]
 impl Shifted {}

@@ -16,24 +16,24 @@ impl Plain {
 }
 
 #[actor]
-pub struct Certain(u64);
+pub struct Unmarked(u64);
 
 #[actor]
-impl Certain {
+impl Unmarked {
     #[init]
-    fn new(#[saved] total: u64) -> Self {
+    fn new(#[autosaved] total: u64) -> Self {
         Self(total)
     }
 }
 
 #[actor]
-pub struct Twice(u64);
+pub struct Twice(#[autosaved] u64);
 
 #[actor]
 impl Twice {
     #[init]
-    fn new(#[saved] total: Option<u64>, #[saved] count: Option<u64>) -> Self {
-        Self(total.or(count).unwrap_or(0))
+    fn new(#[autosaved] total: u64, #[autosaved] count: u64) -> Self {
+        Self(total + count)
     }
 }
 
@@ -43,33 +43,35 @@ pub struct Late(u64);
 
 #[actor]
 impl Late {
-    pub fn restore(&mut self, #[saved] total: Option<u64>) {
-        self.0 = total.unwrap_or(0);
+    pub fn restore(&mut self, #[autosaved] total: u64) {
+        self.0 = total;
     }
 }
 
 #[actor]
-pub struct Upgraded(u64);
+pub struct Upgraded(#[autosaved(form = u32, from = 3)] u64);
 
 #[actor]
-impl Upgraded {
-    #[init]
-    fn new(#[saved(form = u32, from = 3)] total: Option<u64>) -> Self {
-        Self(total.unwrap_or(0))
-    }
-}
+impl Upgraded {}
 
 #[message]
+#[derive(Default)]
 pub struct Total(u64);
 
 #[actor]
-pub struct Converted(Total);
+pub struct Converted(#[autosaved(from = String)] Total);
 
 #[actor]
-impl Converted {
+impl Converted {}
+
+#[actor]
+pub struct ConvertedInInit(#[autosaved] u64);
+
+#[actor]
+impl ConvertedInInit {
     #[init]
-    fn new(#[saved(from = String)] total: Option<Total>) -> Self {
-        Self(total.unwrap_or(Total(0)))
+    fn new(#[autosaved(from = u32)] total: u64) -> Self {
+        Self(total)
     }
 }
 

@@ -21,21 +21,20 @@ struct Journal {
 #[actor]
 pub(super) struct Account {
     owner: String,
+    #[autosaved]
     journal: Journal,
 }
 
 #[actor(name = "released::BackedUpAccount")]
 impl Account {
     #[init]
-    fn open(owner: String, #[saved] journal: Option<Journal>) -> Self {
-        let journal = journal.unwrap_or_default();
+    fn open(owner: String, #[autosaved] journal: Journal) -> Self {
         Self { owner, journal }
     }
 
     /// Returns the number of events.
-    pub async fn note(&mut self, event: String, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn note(&mut self, event: String) -> Result<u64, SaveError> {
         self.journal.events.push(event);
-        cx.save_with_reply(&self.journal).await?;
         Ok(self.journal.events.len() as u64)
     }
 
@@ -46,9 +45,7 @@ impl Account {
         receiver: ActorRef<Account>,
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
-        let mut saving = cx
-            .save(&self.journal)
-            .send(receiver.note(self.owner.clone()));
+        let mut saving = cx.send(receiver.note(self.owner.clone()));
         for (number, line) in lines(count) {
             saving = saving.put(LINES, &number, &line);
         }

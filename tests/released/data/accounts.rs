@@ -38,41 +38,36 @@ pub struct Balance {
 #[actor]
 pub struct Account {
     owner: String,
+    #[autosaved]
     balance: Balance,
 }
 
 #[actor]
 impl Account {
     #[init]
-    fn open(owner: String, #[saved] balance: Option<Balance>) -> Self {
-        let balance = balance.unwrap_or_default();
+    fn open(owner: String, #[autosaved] balance: Balance) -> Self {
         Self { owner, balance }
     }
 
     /// Returns the number of a new deposit. The reminder `book-NUMBER` books it after some seconds.
-    pub async fn deposit(
-        &mut self,
-        seconds: u64,
-        cx: &mut Context<Self>,
-    ) -> Result<u64, SaveError> {
+    pub fn deposit(&mut self, seconds: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.balance.deposits += 1;
         let (number, after) = (self.balance.deposits, Duration::from_secs(seconds));
-        cx.save_with_reply(&self.balance)
-            .remind(&format!("book-{number}"), |me| me.book(number), after)
-            .await?;
+        cx.remind(&format!("book-{number}"), |me| me.book(number), after)
+            .stage();
         Ok(number)
     }
 
     /// Books a deposit.
-    pub async fn book(&mut self, number: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn book(&mut self, number: u64) -> Result<(), SaveError> {
         self.balance.booked.push(number);
-        cx.save(&self.balance).done().await
+        Ok(())
     }
 
     /// Replaces the note. An idempotency key is saved without the reply.
-    pub async fn note(&mut self, text: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn note(&mut self, text: String) -> Result<(), SaveError> {
         self.balance.note = text;
-        cx.save(&self.balance).await
+        Ok(())
     }
 
     /// Returns the argument of the actor's start.

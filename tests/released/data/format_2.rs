@@ -29,19 +29,14 @@ const SOON: Duration = Duration::from_secs(20);
 
 /// A text.
 #[actor]
-pub struct Note(String);
+pub struct Note(#[autosaved] String);
 
 #[actor]
 impl Note {
-    #[init]
-    fn open(#[saved] text: Option<String>) -> Self {
-        Self(text.unwrap_or_default())
-    }
-
     /// Replaces the text.
-    pub async fn write(&mut self, text: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn write(&mut self, text: String) -> Result<(), SaveError> {
         self.0 = text;
-        cx.save(&self.0).await
+        Ok(())
     }
 
     /// Replaces the text soon.

@@ -47,22 +47,14 @@ pub fn stored_at() -> SystemTime {
 
 /// Saves a ref to an account.
 #[actor]
-pub struct Bookmark(Option<ActorRef<Account>>);
+pub struct Bookmark(#[autosaved] Option<ActorRef<Account>>);
 
 #[actor]
 impl Bookmark {
-    #[init]
-    fn open(#[saved] account: Option<ActorRef<Account>>) -> Self {
-        Self(account)
-    }
-
     /// Replaces the ref.
-    pub async fn set(
-        &mut self,
-        account: ActorRef<Account>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        cx.save(&*self.0.insert(account)).await
+    pub fn set(&mut self, account: ActorRef<Account>) -> Result<(), SaveError> {
+        self.0 = Some(account);
+        Ok(())
     }
 
     /// Returns the ref.

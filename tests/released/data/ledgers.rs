@@ -56,45 +56,43 @@ pub struct Counts {
 #[actor]
 pub struct Ledger {
     delay: Duration,
+    #[autosaved]
     counts: Counts,
 }
 
 #[actor]
 impl Ledger {
     #[init]
-    fn open(delay: Duration, #[saved] counts: Option<Counts>) -> Self {
-        let counts = counts.unwrap_or_default();
+    fn open(delay: Duration, #[autosaved] counts: Counts) -> Self {
         Self { delay, counts }
     }
 
     /// Saves the next line, sends it durably, and returns its number.
-    pub async fn post(&mut self, to: String, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn post(&mut self, to: String, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.counts.posted += 1;
         let (number, receiver) = (self.counts.posted, find(cx.system(), &to));
-        cx.save_with_reply(&self.counts)
-            .put(POSTED, &(to, number), &line(number))
+        cx.put(POSTED, &(to, number), &line(number))
             .send(receiver.receive(line(number)))
-            .await?;
+            .stage();
         Ok(number)
     }
 
     /// Removes a posted line from its table. An idempotency key is saved without the reply.
-    pub async fn strike(
+    pub fn strike(
         &mut self,
         to: String,
         number: u64,
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
-        cx.save(&self.counts).remove(POSTED, &(to, number)).await
+        cx.remove(POSTED, &(to, number)).stage();
+        Ok(())
     }
 
     /// Saves a line, and delays the confirmation. The sender keeps the message meanwhile.
     pub async fn receive(&mut self, line: Line, cx: &mut Context<Self>) -> Result<(), SaveError> {
         self.counts.received += 1;
         let position = self.counts.received;
-        cx.save(&self.counts)
-            .put(RECEIVED, &position, &line)
-            .await?;
+        cx.put(RECEIVED, &position, &line).stage();
         tokio::time::sleep(self.delay).await;
         Ok(())
     }

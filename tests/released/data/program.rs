@@ -38,43 +38,31 @@ pub struct Book {
 
 /// Numbers the invoices of orders.
 #[actor]
-pub struct Invoices(Book);
+pub struct Invoices(#[autosaved] Book);
 
 #[actor]
 impl Invoices {
-    #[init]
-    fn open(#[saved] book: Option<Book>) -> Self {
-        Self(book.unwrap_or_default())
-    }
-
     /// Returns the number of an order, which gets one if it has none.
-    pub async fn number(&mut self, order: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn number(&mut self, order: u64) -> Result<u64, SaveError> {
         let Self(book) = self;
         if let Some((_, number)) = book.orders.iter().find(|(known, _)| *known == order) {
             return Ok(*number);
         }
         book.last += 1;
         book.orders.push((order, book.last));
-        cx.save(&self.0).await?;
         Ok(self.0.last)
     }
 }
 
 /// The items of one customer.
 #[actor]
-pub struct Cart(Vec<String>);
+pub struct Cart(#[autosaved] Vec<String>);
 
 #[actor]
 impl Cart {
-    #[init]
-    fn open(#[saved] items: Option<Vec<String>>) -> Self {
-        Self(items.unwrap_or_default())
-    }
-
     /// Adds an item and returns the number of items.
-    pub async fn add(&mut self, item: &str, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn add(&mut self, item: &str) -> Result<u64, SaveError> {
         self.0.push(item.to_owned());
-        cx.save(&self.0).await?;
         Ok(self.0.len() as u64)
     }
 
@@ -96,21 +84,21 @@ pub struct Feed {
 #[actor]
 pub struct Importer {
     feed: Feed,
+    #[autosaved]
     position: u64,
 }
 
 #[actor]
 impl Importer {
     #[init]
-    fn open(feed: Feed, #[saved] position: Option<u64>) -> Self {
-        let position = position.unwrap_or(0);
+    fn open(feed: Feed, #[autosaved] position: u64) -> Self {
         Self { feed, position }
     }
 
     /// Imports this many items.
-    pub async fn import(&mut self, items: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn import(&mut self, items: u64) -> Result<(), SaveError> {
         self.position += items;
-        cx.save(&self.position).await
+        Ok(())
     }
 
     /// Returns the URL of the feed, and the number of items that were imported.

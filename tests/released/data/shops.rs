@@ -98,19 +98,19 @@ pub struct Report {
 #[actor]
 pub struct Shop {
     outside: Arc<Outside>,
-    #[saved]
+    #[autosaved]
     books: Books,
 }
 
 #[actor]
 impl Shop {
     #[init]
-    fn open(outside: Arc<Outside>, #[saved] books: Books) -> Self {
+    fn open(outside: Arc<Outside>, #[autosaved] books: Books) -> Self {
         Self { outside, books }
     }
 
     /// Sells an order if it is the next one, and returns the number of the last order.
-    pub async fn sell(
+    pub fn sell(
         &mut self,
         shop: String,
         number: u64,
@@ -119,18 +119,17 @@ impl Shop {
         if number == self.books.sold + 1 {
             (self.books.name, self.books.sold) = (shop.clone(), number);
             let order = Order { shop, number };
-            cx.save(&self.books)
-                .put(OFFERS, &number, &format!("{number:0450}"))
+            cx.put(OFFERS, &number, &format!("{number:0450}"))
                 .run(PAY.with(order.clone()).then(Self::paid))
                 .run(FEED.with(order))
-                .await?;
+                .stage();
         }
         Ok(self.books.sold)
     }
 
     /// Saves an answer. During an outage it fails, and relies on the reset of the saved field.
     #[was = "charged"]
-    pub async fn paid(
+    pub fn paid(
         &mut self,
         receipt: Result<(u64, String), GaveUp>,
         cx: &mut Context<Self>,
@@ -152,15 +151,14 @@ impl Shop {
             payment,
             attempt,
         };
-        cx.save(&self.books)
-            .put(ANSWERS, &self.books.answered, &answer)
-            .await
+        cx.put(ANSWERS, &self.books.answered, &answer).stage();
+        Ok(())
     }
 
     /// Saves a name, without any effect.
-    pub async fn rename(&mut self, name: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn rename(&mut self, name: String) -> Result<(), SaveError> {
         self.books.name = name;
-        cx.save(&self.books).await
+        Ok(())
     }
 
     /// Removes the answers before this position.

@@ -56,24 +56,27 @@ pub(super) struct Transfer {
 pub(super) type Saved = Result<u32, SaveError>;
 
 #[actor]
-pub(super) struct Account(Books);
+pub(super) struct Account(#[autosaved] Books);
 
 #[actor]
 impl Account {
     #[init]
     pub(super) async fn open(
         number: u8,
-        #[saved] saved: Option<Books>,
+        #[autosaved] saved: Books,
         cx: &mut Context<Self>,
     ) -> Result<Self, ReadError> {
-        let books = match saved {
-            Some(books) => books,
-            None => cx.get(RESCUED, &0).await?.unwrap_or_default(),
-        };
-        Ok(Self(Books { number, ..books }))
+        let rescued = cx
+            .get(RESCUED, &0)
+            .await?
+            .filter(|_| saved == Books::default());
+        Ok(Self(Books {
+            number,
+            ..rescued.unwrap_or(saved)
+        }))
     }
 
-    pub(super) async fn pay(
+    pub(super) fn pay(
         &mut self,
         payee: ActorRef<Account>,
         to: u8,
@@ -90,46 +93,19 @@ impl Account {
         };
         self.0.cents -= cents;
         let stamp = self.0.stamp_anew();
-        let saving = cx.save(&self.0);
-        match random_below(2) {
-            0 => saving.send(payee.credit(transfer)).await?,
-            _ => saving.send(payee.credit_pipelined(transfer)).await?,
-        }
+        cx.send(payee.credit(transfer)).stage();
         Ok(stamp)
     }
 
-    #[pipelined]
-    pub(super) async fn pay_pipelined(
-        &mut self,
-        payee: ActorRef<Account>,
-        to: u8,
-        cx: &mut Context<Self>,
-    ) -> Saved {
-        self.pay(payee, to, cx).await
-    }
-
     /// Refuses now and then, so that some money is under way even while all actors rest.
-    pub(super) async fn credit(
-        &mut self,
-        transfer: Transfer,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(super) fn credit(&mut self, transfer: Transfer) -> Result<(), SaveError> {
         if REFUSES.get() && random_below(8) == 0 {
             return Err(SaveError::Failed("not now".to_owned()));
         }
         self.0.received[usize::from(transfer.from)] += 1;
         self.0.cents += transfer.cents;
         self.0.stamp_anew();
-        cx.save(&self.0).await
-    }
-
-    #[pipelined]
-    pub(super) async fn credit_pipelined(
-        &mut self,
-        transfer: Transfer,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        self.credit(transfer, cx).await
+        Ok(())
     }
 
     /// Saves the debit, works for a while, and then calls the payee.
@@ -139,49 +115,46 @@ impl Account {
         cx: &mut Context<Self>,
     ) -> Saved {
         let amount = any_amount();
-        let stamp = self.add_cash(-amount, cx).await?;
+        let stamp = self.add_cash(-amount)?;
+        cx.save(&self.0).await?;
         tokio::time::sleep(Duration::from_millis(random_below(200))).await;
         let added = payee.add_cash(amount).await;
         added.map_err(|it| SaveError::Failed(it.to_string()))??;
         Ok(stamp)
     }
 
-    #[pipelined]
-    pub(super) async fn add_cash(&mut self, amount: i32, cx: &mut Context<Self>) -> Saved {
+    pub(super) fn add_cash(&mut self, amount: i32) -> Saved {
         self.0.cash += amount;
-        let stamp = self.0.stamp_anew();
-        cx.save(&self.0).await.map(|()| stamp)
+        Ok(self.0.stamp_anew())
     }
 
     /// Rewrites about half of the notes, and removes a few.
-    #[pipelined]
-    pub(super) async fn write_notes(&mut self, cx: &mut Context<Self>) -> Saved {
-        let before = self.0.notes;
-        for note in &mut self.0.notes {
+    pub(super) fn write_notes(&mut self, cx: &mut Context<Self>) -> Saved {
+        for (key, note) in (0..).zip(&mut self.0.notes) {
             match random_below(6) {
-                0 => *note = None,
-                1..4 => *note = Some(self.0.stamp),
+                0 => {
+                    *note = None;
+                    cx.remove(NOTES, &key).stage();
+                }
+                1..4 => {
+                    *note = Some(self.0.stamp);
+                    // Two notes of this length need rows.
+                    cx.put(NOTES, &key, &format!("{:2100}", self.0.stamp))
+                        .stage();
+                }
                 _ => {}
             }
         }
-        let stamp = self.0.stamp_anew();
-        let mut saving = cx.save(&self.0);
-        for (key, (old, new)) in (0..).zip(before.into_iter().zip(self.0.notes)) {
-            saving = match new {
-                _ if new == old => saving,
-                // Two notes of this length need rows.
-                Some(stamp) => saving.put(NOTES, &key, &format!("{stamp:2100}")),
-                None => saving.remove(NOTES, &key),
-            };
-        }
-        saving.await.map(|()| stamp)
+        Ok(self.0.stamp_anew())
     }
 
     /// Forgets the state and the notes, and keeps the books in a new table.
-    pub(super) async fn clear(&mut self, cx: &mut Context<Self>) -> Saved {
-        self.0.notes.fill(None);
-        let stamp = self.0.stamp_anew();
-        cx.forget().put(RESCUED, &0, &self.0).await.map(|()| stamp)
+    pub(super) fn clear(&mut self, cx: &mut Context<Self>) -> Saved {
+        let mut books = std::mem::take(&mut self.0);
+        books.notes.fill(None);
+        let stamp = books.stamp_anew();
+        cx.forget().put(RESCUED, &0, &books).stage();
+        Ok(stamp)
     }
 
     pub(super) fn books(&self) -> Books {

@@ -146,7 +146,7 @@ impl Bank {
             0 => payer.clear().await,
             1..4 => payer.pay(payee, to).await,
             4..6 => {
-                let pay = async || payer.pay_pipelined(payee.clone(), to).await;
+                let pay = async || payer.pay(payee.clone(), to).await;
                 for reply in join_all([pay(), pay(), pay()]).await {
                     self.note_reply(from, reply);
                 }

@@ -14,7 +14,7 @@ static RESCUED: Table<u8, Books> = Table::new("rescued");
 const NOTE_KEYS: u64 = 48;
 
 #[message]
-#[derive(Clone, Default)]
+#[derive(Clone, Default, PartialEq)]
 pub(super) struct Books {
     pub(super) cents: i64,
     /// The ids of the payments that this account has made.
@@ -40,27 +40,28 @@ pub(super) struct Transfer {
 }
 
 #[actor]
-pub(super) struct Account(Books);
+pub(super) struct Account(#[autosaved] Books);
 
 #[actor]
 impl Account {
     #[init]
     pub(super) async fn open(
-        #[saved] saved: Option<Books>,
+        #[autosaved] saved: Books,
         cx: &mut Context<Self>,
     ) -> Result<Self, ReadError> {
-        Ok(Self(match saved {
-            Some(books) => books,
-            None => cx.get(RESCUED, &0).await?.unwrap_or_default(),
-        }))
+        let rescued = cx
+            .get(RESCUED, &0)
+            .await?
+            .filter(|_| saved == Books::default());
+        Ok(Self(rescued.unwrap_or(saved)))
     }
 
-    pub(super) async fn pay(
+    pub(super) fn pay(
         &mut self,
         to: ActorRef<Account>,
         mut transfer: Transfer,
         cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    ) {
         if !self.0.paid.insert(transfer.id) {
             violate(format!("the payment {} has run twice", transfer.id));
         }
@@ -69,32 +70,14 @@ impl Account {
         let (put, removed, id) = (any_key(), any_key(), transfer.id);
         self.0.notes.insert(put, id);
         self.0.notes.remove(&removed);
-        let saving = cx
-            .save_with_reply(&self.0)
-            .put(NOTES, &put, &note(id))
-            .remove(NOTES, &removed);
-        match random_below(4) {
-            0 => saving.send(to.credit(transfer)).await,
-            _ => saving.send(to.credit_pipelined(transfer)).await,
-        }
-    }
-
-    #[pipelined]
-    pub(super) async fn pay_pipelined(
-        &mut self,
-        to: ActorRef<Account>,
-        transfer: Transfer,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        self.pay(to, transfer, cx).await
+        cx.put(NOTES, &put, &note(id))
+            .remove(NOTES, &removed)
+            .stage();
+        cx.send(to.credit(transfer)).stage();
     }
 
     /// Refuses now and then, so that later messages of a batch must wait.
-    pub(super) async fn credit(
-        &mut self,
-        transfer: Transfer,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(super) fn credit(&mut self, transfer: Transfer) -> Result<(), SaveError> {
         if random_below(40) == 0 {
             return Err(SaveError::Failed("not now".to_owned()));
         }
@@ -108,27 +91,19 @@ impl Account {
             violate(format!("the transfer {id} {fault}"));
         }
         self.0.cents += i64::from(id);
-        cx.save(&self.0).await
-    }
-
-    #[pipelined]
-    pub(super) async fn credit_pipelined(
-        &mut self,
-        transfer: Transfer,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        self.credit(transfer, cx).await
+        Ok(())
     }
 
     /// Forgets the state and the notes, and keeps the books in a new table.
-    pub(super) async fn clear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        self.0.notes.clear();
-        cx.forget().put(RESCUED, &0, &self.0).await
+    pub(super) fn clear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        let mut books = std::mem::take(&mut self.0);
+        books.notes.clear();
+        cx.forget().put(RESCUED, &0, &books).stage();
+        Ok(())
     }
 
     /// Reads an entry, a page and the whole table, and returns the books.
-    #[pipelined]
-    pub(super) async fn audit(&mut self, cx: &mut Context<Self>) -> Result<Books, ReadError> {
+    pub(super) async fn audit(&self, cx: &mut Context<Self>) -> Result<Books, ReadError> {
         let (notes, key) = (&self.0.notes, any_key());
         let entry = |(key, id): (&u8, &u32)| (*key, note(*id));
         let whole = cx.range(NOTES, ..).collect().await?;

@@ -144,24 +144,16 @@ impl Bank {
     /// Orders one payment through two nodes at once, and once more afterwards.
     async fn pay(&self, from: u32, to: u32) {
         let transfer = self.transfer(from, to);
-        let (id, is_plain) = (transfer.id, random_below(4) == 0);
+        let id = transfer.id;
         let order = async || {
             let node = self.cluster.any_node().await;
             let (payer, payee) = (self.account(node, from), self.account(node, to));
             let transfer = transfer.clone();
             let (key, limit) = (format!("{id:0200}"), Duration::from_secs(4));
-            let paid = if is_plain {
-                payer.pay(payee, transfer).timeout(limit).once(key).await
-            } else {
-                payer
-                    .pay_pipelined(payee, transfer)
-                    .timeout(limit)
-                    .once(key)
-                    .await
-            };
+            let paid = payer.pay(payee, transfer).timeout(limit).once(key).await;
             self.confirmed
                 .borrow_mut()
-                .extend((paid == Ok(Ok(()))).then_some((from, id)));
+                .extend((paid == Ok(())).then_some((from, id)));
         };
         tokio::join!(order(), order());
         order().await;

@@ -67,7 +67,7 @@ async fn lost_save() -> Outcome {
     .await?;
     let [east, west] = ["east", "west"].map(|it| bank.cluster.node(it, 0));
     let (payer, payee) = (bank.account(east, 0), bank.account(east, 1));
-    payer.pay(payee.clone(), bank.transfer(0, 1)).await??;
+    payer.pay(payee.clone(), bank.transfer(0, 1)).await?;
     sleep(Duration::from_secs(10)).await;
     east.cut();
     drop(payer.pay(payee.clone(), bank.transfer(0, 1)).await);
@@ -89,14 +89,14 @@ async fn long_outage() -> Outcome {
             .pay(bank.account(node, 1), bank.transfer(0, 1))
             .await
     };
-    pay().await??;
+    pay().await?;
     sleep(Duration::from_millis(250)).await;
     bank.account(node, 1).clear().await??;
     node.kill().await;
     bank.cluster.pass(LEAP).await;
     node.restart().await?;
     bank.cluster.settle().await?;
-    pay().await??;
+    pay().await?;
     bank.eventually(
         "the second message does not arrive",
         async |node| matches!(bank.account(node, 1).audit().await, Ok(Ok(it)) if it.cents == 3),
@@ -110,7 +110,7 @@ async fn restart() -> Outcome {
     let transfer = bank.transfer(1, 2);
     bank.account(node, 1)
         .pay(bank.account(node, 2), transfer)
-        .await??;
+        .await?;
     node.kill().await;
     node.restart().await?;
     bank.eventually(
@@ -130,7 +130,7 @@ async fn late_attempt() -> Outcome {
     let (payer, payee) = (bank.account(east, 0), bank.account(east, 1));
     payee.audit().await??;
     east.cut_towards(west);
-    payer.pay(payee, bank.transfer(0, 1)).await??;
+    payer.pay(payee, bank.transfer(0, 1)).await?;
     let payee = bank.account(west, 1);
     let keep_running = async {
         for _ in 0..20 {

@@ -20,6 +20,7 @@ static LASTING: Table<u8, ()> = Table::new("lasting").keep_for(Duration::from_ho
 
 #[actor]
 pub(super) struct Account {
+    #[autosaved]
     balance: u32,
     rings: u32,
 }
@@ -27,25 +28,17 @@ pub(super) struct Account {
 #[actor]
 impl Account {
     #[init]
-    pub(super) fn open(#[saved] balance: Option<u32>) -> Self {
-        Self {
-            balance: balance.unwrap_or(0),
-            rings: 0,
-        }
+    pub(super) fn open(#[autosaved] balance: u32) -> Self {
+        Self { balance, rings: 0 }
     }
 
-    pub(super) async fn deposit(&mut self, cx: &mut Context<Self>) -> Result<u32, SaveError> {
+    pub(super) fn deposit(&mut self) -> u32 {
         self.balance += 1;
-        cx.save_with_reply(&self.balance).await?;
-        Ok(self.balance)
+        self.balance
     }
 
-    pub(super) async fn pay(
-        &mut self,
-        to: ActorRef<Account>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        cx.save(&self.balance).send(to.deposit()).await
+    pub(super) fn pay(&mut self, to: ActorRef<Account>, cx: &mut Context<Self>) {
+        cx.send(to.deposit()).stage();
     }
 
     pub(super) async fn put_tokens(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -101,7 +94,7 @@ pub(super) fn with_customers(node: ClusterBuilder) -> ClusterBuilder {
 
 /// Makes a deposit with an idempotency key, and returns the balance in its reply.
 pub(super) async fn deposit(account: &ActorRef<Account>, key: u32) -> Result<u32, SimulationError> {
-    Ok(account.deposit().once(key.to_string()).await??)
+    Ok(account.deposit().once(key.to_string()).await?)
 }
 
 /// Sets a reminder, and checks that it comes on time.

@@ -26,15 +26,17 @@ const CHILD: &str = "is stopped";
 
 #[actor]
 #[derive(Default)]
-struct Meter(#[saved] u8);
+struct Meter(#[autosaved] u8);
 
 #[actor]
 impl Meter {
-    pub async fn read(&mut self, key: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        match key.as_str() {
-            "stateless" => cx.run(READINGS.with(key)).await,
-            _ => cx.save(&self.0).run(READINGS.with(key)).await,
-        }
+    pub fn read(&self, key: String, cx: &mut Context<Self>) {
+        cx.run(READINGS.with(key)).stage();
+    }
+
+    pub fn read_and_count(&mut self, key: String, cx: &mut Context<Self>) {
+        self.0 = self.0.wrapping_add(1);
+        self.read(key, cx);
     }
 
     pub async fn forget(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -95,10 +97,13 @@ fn the_last_number_leaves_no_record_once_its_time_has_passed() {
 async fn read_and_end(node: &TestNode) -> Outcome {
     let (meters, gauges) = (node.keyed(METERS), node.supervisor(GAUGES));
     for key in KEYS {
-        meters.get(key).read(key.to_owned()).await??;
+        match key {
+            "stateless" => meters.get(key).read(key.to_owned()).await?,
+            _ => meters.get(key).read_and_count(key.to_owned()).await?,
+        }
     }
     let child = gauges.start(CHILD, ()).await?;
-    child.read(CHILD.to_owned()).await??;
+    child.read_and_count(CHILD.to_owned()).await?;
     sleep(5 * SECOND).await;
     meters.get("forgets").forget().await??;
     meters.forget("is forgotten").await?;

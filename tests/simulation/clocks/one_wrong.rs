@@ -215,7 +215,7 @@ async fn sleeping_sender() -> Outcome {
     dispute(&cluster, SystemTime::now() + ERROR).await?;
     let ann = east.keyed(CUSTOMERS).get("ann");
     cluster.until(async || ann.balance().await.is_ok()).await?;
-    ann.pay(east.singleton(ACCOUNT)).await??;
+    ann.pay(east.singleton(ACCOUNT)).await?;
     east.kill().await;
     south.set_wall_clock(SystemTime::now());
     tokio::try_join!(east.restart(), south.restart(), west.restart())?;

@@ -52,7 +52,7 @@ pub(super) enum Step {
 
 #[actor]
 pub(super) struct Host {
-    #[saved]
+    #[autosaved]
     saves: u64,
     incarnation: u64,
     /// The attachments of this state that may still send, each with the number of its items so far.
@@ -63,7 +63,7 @@ pub(super) struct Host {
 #[actor]
 impl Host {
     #[init]
-    fn new(#[saved] saves: u64, cx: &mut Context<Self>) -> Self {
+    fn new(#[autosaved] saves: u64, cx: &mut Context<Self>) -> Self {
         let me = ActorRef::pin(&cx.me());
         let (incarnation, orphans) = SEEN.with_borrow_mut(|seen| {
             if !seen.incarnations.contains(&me) {

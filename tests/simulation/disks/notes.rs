@@ -24,13 +24,12 @@ pub(super) const ERASURE_PAUSE: Duration = Duration::from_mins(6);
 const PATIENCE: Duration = Duration::from_mins(3);
 
 #[actor]
-pub(super) struct Note(#[saved] String);
+pub(super) struct Note(#[autosaved] String);
 
 #[actor]
 impl Note {
-    pub async fn append(&mut self, more: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn append(&mut self, more: String) {
         self.0 += &more;
-        cx.save_with_reply(&self.0).await
     }
 }
 
@@ -81,7 +80,7 @@ impl Notes {
         self.appends.update(|it| it + 1);
         let call = node.keyed(NOTES).get(key);
         let call = call.append(more.into()).timeout(Duration::from_secs(30));
-        call.once(self.appends.get().to_string()).await??;
+        call.once(self.appends.get().to_string()).await?;
         *self.texts.borrow_mut().entry(key.into()).or_default() += more;
         Ok(())
     }

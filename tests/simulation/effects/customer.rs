@@ -37,55 +37,20 @@ pub(super) struct Books {
 #[actor]
 #[derive(Default)]
 pub(super) struct Customer {
-    #[saved]
+    #[autosaved]
     books: Books,
 }
 
 #[actor]
 impl Customer {
-    pub(super) async fn buy(
-        &mut self,
-        it: Purchase,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(super) fn buy(&mut self, it: Purchase, cx: &mut Context<Self>) {
         self.books.bought.push(it.id);
         self.books.bought_at.insert(it.id, cx.now());
-        let saving = cx.save_with_reply(&self.books).run(FEED.with(it));
-        let saving = saving.put(RECENT, &it.id, &());
-        saving.run(PAY.with(it).then(Self::paid)).await
+        cx.run(FEED.with(it)).put(RECENT, &it.id, &()).stage();
+        cx.run(PAY.with(it).then(Self::paid)).stage();
     }
 
-    #[pipelined]
-    pub(super) async fn buy_pipelined(
-        &mut self,
-        it: Purchase,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        self.books.bought.push(it.id);
-        self.books.bought_at.insert(it.id, cx.now());
-        let saving = cx.save(&self.books).run(FEED.with(it));
-        let saving = saving.put(RECENT, &it.id, &());
-        saving.run(PAY.with(it).then(Self::paid_pipelined)).await
-    }
-
-    pub(super) async fn paid(
-        &mut self,
-        answer: Result<u32, GaveUp>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        self.book(answer, cx).await
-    }
-
-    #[pipelined]
-    pub(super) async fn paid_pipelined(
-        &mut self,
-        answer: Result<u32, GaveUp>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
-        self.book(answer, cx).await
-    }
-
-    async fn book(
+    pub(super) fn paid(
         &mut self,
         answer: Result<u32, GaveUp>,
         cx: &mut Context<Self>,
@@ -99,8 +64,6 @@ impl Customer {
         if self.books.answers.insert(id, answer).is_some() {
             violate(format!("the answer for {id} counts twice"));
         }
-        misbehave(cx)?;
-        cx.save(&self.books).await?;
         misbehave(cx)
     }
 

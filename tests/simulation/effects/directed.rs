@@ -31,7 +31,7 @@ fn ann(node: &TestNode) -> ActorRef<Customer> {
 }
 
 async fn buy(node: &TestNode, id: u32) -> Outcome {
-    Ok(ann(node).buy(Purchase { id, customer: 0 }).await??)
+    Ok(ann(node).buy(Purchase { id, customer: 0 }).await?)
 }
 
 async fn answers(node: &TestNode) -> Result<Vec<Result<u32, GaveUp>>, SimulationError> {
@@ -324,7 +324,7 @@ fn expired_entries_leave_a_full_store() {
         node.fail_disk(DiskFailure::NearlyFull);
         sleep(5 * SECOND).await;
         let refused = ann(node).buy(Purchase { id: 2, customer: 0 }).await;
-        assert_eq!(refused, Ok(Err(SaveError::Full)));
+        assert_eq!(refused, Err(CallError::NotSaved(SaveError::Full)));
         let state = command(node, "state customers ann").await;
         assert!(has_recent(&state), "{state}");
         sleep(120 * SECOND).await;

@@ -40,7 +40,7 @@ async fn order_of_each(cluster: &TestCluster, kind: Kind, time: Duration) -> cra
     Ok(node
         .singleton(HEAD)
         .order(kind, jobs("head").into())
-        .await??)
+        .await?)
 }
 
 /// Asserts that each of these shops has had its two jobs done once, and in their order.

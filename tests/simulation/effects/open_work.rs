@@ -194,7 +194,7 @@ impl Chain {
             .order(kind, jobs.clone())
             .once(&key)
             .await
-            != Ok(Ok(()))
+            != Ok(())
         {
             pause(1).await;
         }

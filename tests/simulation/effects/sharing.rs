@@ -67,7 +67,7 @@ fn the_failing_effects_of_idle_actors_do_not_keep_an_index_stale() {
             try_join_all((group * 100..(group + 1) * 100).map(one)).await?;
         }
         sleep(60 * SECOND).await;
-        node.keyed(SHOPS).get("brief").pad(1).await??;
+        node.keyed(SHOPS).get("brief").pad(1).await?;
         let (began, rows) = (Instant::now(), || node.keyed(SHOPS).index(WAITING).get(&0));
         sleep(5 * SECOND).await;
         assert_eq!(rows().await?.len(), 1);

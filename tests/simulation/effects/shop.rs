@@ -59,68 +59,51 @@ pub(super) struct Orders {
 #[actor]
 #[derive(Default)]
 pub(super) struct Shop {
-    #[saved]
+    #[autosaved]
     orders: Orders,
     caller: Option<ReplyPort<()>>,
 }
 
 #[actor]
 impl Shop {
-    pub(super) async fn order(
-        &mut self,
-        kind: Kind,
-        jobs: Vec<Job>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(super) fn order(&mut self, kind: Kind, jobs: Vec<Job>, cx: &mut Context<Self>) {
         self.orders.waiting += u32::from(kind != Kind::Feed) * jobs.len() as u32;
-        let mut saving = cx.save_with_reply(&self.orders);
         for job in jobs {
-            saving = match kind {
-                Kind::Hook => saving.run(HOOK.with(job).then(Self::answered)),
-                Kind::Patient => saving.run(PATIENT.with(job).then(Self::answered)),
-                Kind::Sync => saving.run(SYNC.with(job).then(Self::answered)),
-                Kind::Feed => saving.run(FEED.with(job)),
-            };
+            match kind {
+                Kind::Hook => cx.run(HOOK.with(job).then(Self::answered)).stage(),
+                Kind::Patient => cx.run(PATIENT.with(job).then(Self::answered)).stage(),
+                Kind::Sync => cx.run(SYNC.with(job).then(Self::answered)).stage(),
+                Kind::Feed => cx.run(FEED.with(job)).stage(),
+            }
         }
-        saving.await
     }
 
     /// Replies when all jobs have their answers.
-    pub(super) async fn order_and_wait(
+    pub(super) fn order_and_wait(
         &mut self,
         jobs: Vec<Job>,
         reply: ReplyPort<()>,
         cx: &mut Context<Self>,
     ) {
         self.caller = Some(reply);
-        drop(self.order(Kind::Sync, jobs, cx).await);
+        self.order(Kind::Sync, jobs, cx);
     }
 
-    pub(super) async fn answered(
-        &mut self,
-        answer: Result<String, GaveUp>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), HandlerError> {
+    pub(super) fn answered(&mut self, answer: Result<String, GaveUp>) -> Result<(), HandlerError> {
         if FAILURES.replace(FAILURES.get().saturating_sub(1)) > 0 {
             return Err(HandlerError::new(503, "a neighbour is busy"));
         }
         let given_up = |it: GaveUp| format!("may have happened: {}", it.may_have_happened());
         self.orders.waiting -= 1;
         self.orders.answers.push(answer.unwrap_or_else(given_up));
-        cx.save(&self.orders).await?;
         if let Some(caller) = self.caller.take_if(|_| self.orders.waiting == 0) {
             caller.send(());
         }
         Ok(())
     }
 
-    pub(super) async fn pad(
-        &mut self,
-        bytes: u32,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(super) fn pad(&mut self, bytes: u32) {
         self.orders.padding = "p".repeat(bytes as usize);
-        cx.save(&self.orders).await
     }
 
     pub(super) fn orders(&self) -> Orders {
@@ -149,7 +132,7 @@ pub(super) async fn order(
     jobs: impl IntoIterator<Item = Job>,
 ) -> Result<(), SimulationError> {
     let (shop, jobs) = (node.keyed(SHOPS).get(key), jobs.into_iter().collect());
-    Ok(shop.order(kind, jobs).timeout(30 * SECOND).await??)
+    Ok(shop.order(kind, jobs).timeout(30 * SECOND).await?)
 }
 
 /// Returns the saved orders of a shop, without starting it.

@@ -52,7 +52,7 @@ fn finds_a_failed_effect_that_is_dropped() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_an_answer_that_outlives_its_save() {
-    is_found(ActorMutation::KeepsAnswer, purchases, "counts twice");
+    is_found(ActorMutation::TurnKeepsReminder, purchases, "counts twice");
 }
 
 #[test]
@@ -173,7 +173,7 @@ impl Market {
 
     async fn buy(&self, number: u32) {
         self.last_id.update(|it| it + 1);
-        let (id, is_plain) = (self.last_id.get(), random_below(2) == 0);
+        let id = self.last_id.get();
         let (purchase, customer) = (
             Purchase {
                 id,
@@ -181,12 +181,8 @@ impl Market {
             },
             self.customer(number).await,
         );
-        let bought = if is_plain {
-            customer.buy(purchase).once(id.to_string()).await
-        } else {
-            customer.buy_pipelined(purchase).once(id.to_string()).await
-        };
-        (self.confirmed.borrow_mut()).extend((bought == Ok(Ok(()))).then_some(purchase));
+        let bought = customer.buy(purchase).once(id.to_string()).await;
+        (self.confirmed.borrow_mut()).extend((bought == Ok(())).then_some(purchase));
     }
 
     /// Waits until no customer has an entry any more, or a reminder to remove one.

@@ -42,12 +42,12 @@ fn an_answer_that_does_not_fit_beside_its_state_is_named() {
         let cluster = one_node(with_shops).await?;
         let node = cluster.node("east", 0);
         let ann = node.keyed(SHOPS).get("ann");
-        ann.pad(1_020_000).await??;
+        ann.pad(1_020_000).await?;
         order(node, "ann", Kind::Hook, [job("large", MS)]).await?;
         sleep(65 * SECOND).await;
         let is_named = names(node, &["\"ann\"", "answer", "`answered`"]).await;
         assert!(is_named, "{:?}", problems(node).await);
-        ann.pad(0).await??;
+        ann.pad(0).await?;
         sleep(5 * SECOND).await;
         assert_eq!(saved(node, "ann").await?.waiting, 0);
         assert_eq!(problems(node).await, [""; 0]);

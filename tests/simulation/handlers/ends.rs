@@ -20,7 +20,7 @@ thread_local! {
 
 #[actor]
 struct Meter {
-    #[saved]
+    #[autosaved]
     count: u32,
     waiting: Option<ReplyPort<()>>,
 }
@@ -28,7 +28,7 @@ struct Meter {
 #[actor]
 impl Meter {
     #[init]
-    fn open(#[saved] count: u32) -> Self {
+    fn open(#[autosaved] count: u32) -> Self {
         STARTS.set(STARTS.get() + 1);
         Self {
             count,

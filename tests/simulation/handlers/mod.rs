@@ -2,12 +2,11 @@
 //!
 //! - `player`: the actor, which follows a script; `store` fails its reads and writes on request.
 //! - `model`: the scripts, and what the manual promises for each.
-//! - `autosaved`: the same actor with an `#[autosaved]` field, and the promises for that.
+//! - `witness`: the outputs of scripts, and the actor that sees them.
 //! - `combinations`: each script once, without other faults.
 //! - `sweep`: random scripts in a cluster under all faults, and planted faults that it must find.
 //! - `stuck`, `ends`: directed scenarios for messages that keep failing, and for ends of actors.
 
-mod autosaved;
 mod combinations;
 mod ends;
 mod model;
@@ -16,6 +15,7 @@ mod store;
 mod stuck;
 #[cfg(feature = "slow")]
 mod sweep;
+mod witness;
 
 use quorate::testing::SimulationError;
 use quorate_regions::prelude::*;

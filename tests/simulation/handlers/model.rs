@@ -16,19 +16,26 @@ macro_rules! choices {
 
 choices! {
     Way { Call, Cast, Once, Reminder, Durable }
-    Save { None, Dropped, Refused, Plain, WithReply, Fails, FailsWithReply }
+    Save { None, Dropped, Refused, Checkpoint, Large, FailsCheckpoint, FailsLarge }
+    Output { None, Cast, CastWhenRoom, DelayedCast, Task, Child, Call, CastAndCall }
     Reply { Value, Error, PortValue, PortError, OpenPort, Pipe }
     End { None, Stop, Fail, Panic, Kill }
 }
 
-/// The first run of a message: it counts its id, reads, saves, asks for its end, and replies.
-/// Later runs count the id and save it.
+/// The first run of a message: it counts its id, reads, makes its output, saves, asks for its end,
+/// and replies. Later runs only count the id.
+///
+/// `Save::Large` stages an entry that may have to wait for room. With the `Fails` kinds, the
+/// checkpoint or the write at the end of the turn fails.
 #[message]
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Script {
     pub(super) id: u32,
     pub(super) way: Way,
-    pub(super) is_pipelined: bool,
+    /// Whether the method waits for the gate as a call does: in the middle of the turn, and after a
+    /// port has got its answer.
+    pub(super) waits: bool,
+    pub(super) output: Output,
     pub(super) fails_read: bool,
     pub(super) save: Save,
     pub(super) reply: Reply,
@@ -58,6 +65,9 @@ pub(super) enum Answer {
 pub(super) struct Promise {
     /// Whether the first run is saved.
     pub(super) is_saved: bool,
+    /// Whether the output of the first run leaves its turn. `None` if an end of the actor may cut
+    /// it.
+    pub(super) is_seen: Option<bool>,
     pub(super) runs_again: bool,
     /// How often the id is counted in the end, unless another fault comes.
     pub(super) count: u32,
@@ -79,7 +89,10 @@ impl Script {
         Self {
             id,
             way: digit(rest, Way::ALL),
-            is_pipelined: digit(rest, &[false, true]),
+            // Thirteen shares no factor with the number of values of any other field. So each
+            // output meets each of those values, without multiplying the number of scripts.
+            output: Output::ALL[id as usize % 13 % Output::ALL.len()],
+            waits: digit(rest, &[false, true]),
             fails_read: digit(rest, &[false, true]),
             save: digit(rest, Save::ALL),
             reply: digit(rest, Reply::ALL),
@@ -87,82 +100,82 @@ impl Script {
         }
     }
 
-    /// Returns the promises for an actor that saves by hand.
-    pub(super) fn promise(self, has_field: bool) -> Promise {
-        Promise {
-            is_saved: self.is_saved(),
-            runs_again: self.runs_again(),
-            count: self.count(has_field),
-            next: self.next(has_field),
-            answer: self.answer(has_field),
-        }
-    }
-
-    fn is_saved(self) -> bool {
-        let waits = (self.is_pipelined && self.way != Way::Reminder)
-            || (self.save == Save::WithReply && self.way == Way::Once);
-        matches!(self.save, Save::Plain | Save::WithReply) && !(waits && self.is_cut_off())
-    }
-
-    fn runs_again(self) -> bool {
-        let by_error = match self.way {
-            Way::Call | Way::Cast => return false,
-            Way::Once => self.is_error() && self.fails_read,
-            Way::Reminder => self.reply == Reply::Error,
-            Way::Durable => self.is_error(),
+    pub(super) fn promise(self) -> Promise {
+        let is_saved = self.has_checkpoint() || !(self.is_undone() || self.loses_write());
+        // The method's own error takes priority over a refused change, unless the actor stops.
+        let is_refused = self.is_refused() && (!self.is_error() || self.end == End::Stop);
+        let is_lost = self.loses_write() || is_refused;
+        let has_final_error = self.is_error()
+            && !(self.fails_read || is_lost)
+            && matches!(self.end, End::None | End::Stop);
+        let runs_again = match self.way {
+            Way::Call | Way::Cast => false,
+            Way::Once => !is_saved && !has_final_error,
+            Way::Reminder | Way::Durable => !is_saved,
         };
-        let by_end = self.is_cut_off() || self.end == End::Fail;
-        !self.is_saved() && (by_error || by_end || self.loses_save())
-    }
-
-    fn next(self, has_field: bool) -> Next {
-        match self.end {
-            End::None if has_field && self.save == Save::Dropped && self.is_error() => Next::GoesOn,
-            End::None if self.loses_save() => Next::Reinitialised,
-            End::None if !has_field && self.fails_read && self.runs_again() => Next::Reinitialised,
+        let next = match self.end {
+            End::None if self.loses_write() => Next::Reinitialised,
             End::None => Next::GoesOn,
-            End::Stop if !self.loses_save() => Next::Stops,
+            End::Stop if !is_lost => Next::Stops,
             _ => Next::Fails,
-        }
-    }
-
-    fn count(self, has_field: bool) -> u32 {
-        let stays = self.next(has_field) == Next::GoesOn && !(has_field && self.is_error());
-        u32::from(self.is_saved() || stays) + u32::from(self.runs_again())
-    }
-
-    fn answer(self, has_field: bool) -> Answer {
-        let is_once = self.way == Way::Once;
-        let is_not_saved = match self.save {
-            Save::None | Save::Plain | Save::WithReply => false,
-            Save::Fails | Save::FailsWithReply => is_once || self.is_pipelined,
-            Save::Refused => is_once || (self.is_pipelined && !self.is_error()),
-            Save::Dropped if is_once => !self.is_error() && self.end != End::Fail,
-            Save::Dropped => !self.is_error() && self.is_pipelined && !has_field,
         };
-        match (self.end, self.reply) {
+        let is_once = self.way == Way::Once;
+        let answer = match (self.end, self.reply) {
             // A `once` call repeats itself after a kill.
-            (End::Kill, _) if is_once && self.is_saved() => Answer::Missing,
+            (End::Kill, _) if is_once && is_saved => Answer::Missing,
             (End::Kill, _) if is_once => Answer::Value,
             (End::Kill | End::Panic, _) => Answer::Exited,
             (_, Reply::OpenPort) => Answer::Missing,
-            (_, Reply::Pipe) if self.next(has_field) != Next::GoesOn => Answer::Missing,
-            _ if is_not_saved => Answer::NotSaved,
-            (End::Fail, _) if is_once && !self.is_saved() => Answer::Exited,
+            (_, Reply::Pipe) if next != Next::GoesOn || is_lost => Answer::Missing,
+            _ if self.loses_write() => Answer::NotSaved,
+            (End::Fail, _) if !self.is_error() || (is_once && !is_saved) => Answer::Exited,
             _ if self.is_error() => Answer::Error,
+            _ if is_lost => Answer::NotSaved,
             _ => Answer::Value,
+        };
+        let count = u32::from(is_saved || runs_again);
+        let is_seen = match self.output {
+            Output::None | Output::Call => Some(false),
+            Output::DelayedCast | Output::Task if is_saved && next != Next::GoesOn => None,
+            _ => Some(is_saved),
+        };
+        Promise {
+            is_saved,
+            is_seen,
+            runs_again,
+            count,
+            next,
+            answer,
         }
     }
 
-    fn loses_save(self) -> bool {
-        !matches!(self.save, Save::None | Save::Plain | Save::WithReply)
+    /// Returns whether the script makes a checkpoint that is written at once.
+    fn has_checkpoint(self) -> bool {
+        self.save == Save::Checkpoint && self.is_request()
     }
 
-    pub(super) fn is_error(self) -> bool {
+    fn is_request(self) -> bool {
+        !matches!(self.way, Way::Reminder | Way::Durable)
+    }
+
+    /// Returns whether the turn is undone before its write.
+    fn is_undone(self) -> bool {
+        self.is_error() || !matches!(self.end, End::None | End::Stop) || self.is_refused()
+    }
+
+    fn is_refused(self) -> bool {
+        matches!(self.save, Save::Dropped | Save::Refused)
+    }
+
+    pub(super) fn loses_write(self) -> bool {
+        match self.save {
+            Save::FailsCheckpoint => self.is_request() || !self.is_undone(),
+            Save::FailsLarge => !self.is_undone(),
+            _ => false,
+        }
+    }
+
+    fn is_error(self) -> bool {
         matches!(self.reply, Reply::Error | Reply::PortError)
-    }
-
-    fn is_cut_off(self) -> bool {
-        matches!(self.end, End::Panic | End::Kill)
     }
 }

@@ -21,24 +21,22 @@ thread_local! {
 
 /// Counts the messages that it has handled.
 #[actor]
-struct Purse(#[saved] u32);
+struct Purse(#[autosaved] u32);
 
 #[actor]
 impl Purse {
-    pub(super) async fn pay(
+    pub(super) fn pay(
         &self,
         to: ActorRef<Self>,
         count: u32,
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
         let me = cx.me();
-        (0..count)
-            .fold(cx.save(&self.0), |it, _| it.send(to.credit(me.clone())))
-            .await
+        (0..count).for_each(|_| cx.send(to.credit(me.clone())).stage());
+        Ok(())
     }
 
-    #[pipelined]
-    pub(super) async fn credit(
+    pub(super) fn credit(
         &mut self,
         from: ActorRef<Self>,
         cx: &mut Context<Self>,
@@ -47,7 +45,8 @@ impl Purse {
         if IS_AWAY.get() {
             return Err(HandlerError::new(503, "the service is away"));
         }
-        Ok(cx.save(&self.0).send(from.count()).await?)
+        cx.send(from.count()).stage();
+        Ok(())
     }
 
     pub(super) async fn poison(
@@ -70,7 +69,6 @@ impl Purse {
             .await
     }
 
-    #[pipelined]
     pub(super) fn count(&self) -> u32 {
         self.0
     }

@@ -4,7 +4,6 @@
 //! least and the most that a script may have counted in the end.
 
 use std::cell::RefCell;
-use std::marker::PhantomData;
 
 use futures_util::future::join_all;
 use quorate::host::ActorMutation;
@@ -12,11 +11,10 @@ use quorate::testing::{Simulation, SimulationError, note, random_below};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 
-use super::autosaved::AutosavedPlayer;
-use super::model::{End, Next, Reply, Save, Script, Way};
-use super::player::{Book, POISON, Player, Plays, RUNS, watch_panics};
+use super::model::{End, Next, Output, Reply, Save, Script, Way};
+use super::player::{POISON, Player, RUNS, send, watch_panics};
 use super::store::Connection;
-use super::{problems, seconds};
+use super::{problems, seconds, witness};
 use crate::planted::is_found;
 use crate::sweeps::{REGIONS, pause, replace_first_region, set_distances, some_faults};
 use crate::{Outcome, observer, one_of};
@@ -31,17 +29,11 @@ const SCRIPTS_MAX: usize = 400;
 #[test]
 #[ignore = "slow: .ci/run sweeps"]
 fn scripts_count_as_the_table_says() {
-    Simulation::new().seeds(4).run(scripts::<Player>);
-}
-
-#[test]
-#[ignore = "slow: .ci/run sweeps"]
-fn scripts_count_as_the_rules_of_an_autosaved_field_say() {
-    Simulation::new().seeds(4).run(scripts::<AutosavedPlayer>);
+    Simulation::new().seeds(4).run(scripts);
 }
 
 fn finds(fault: ActorMutation, reason: &str) {
-    is_found(fault, scripts::<Player>, reason);
+    is_found(fault, scripts, reason);
 }
 
 #[test]
@@ -74,66 +66,64 @@ fn finds_a_failed_read_that_is_final() {
     );
 }
 
-fn finds_in_turns(fault: ActorMutation, reason: &str) {
-    is_found(fault, scripts::<AutosavedPlayer>, reason);
-}
-
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_turn_that_leaves_its_reminder() {
-    finds_in_turns(ActorMutation::TurnKeepsReminder, "times");
+    finds(ActorMutation::TurnKeepsReminder, "times");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_reminder_that_ends_without_its_write() {
-    finds_in_turns(ActorMutation::EndsFailedReminder, "is lost");
+    finds(ActorMutation::EndsFailedReminder, "is lost");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_reply_that_leaves_at_a_full_tail() {
-    finds_in_turns(ActorMutation::FullTailReleasesReply, "is lost");
+    finds(ActorMutation::FullTailReleasesReply, "is lost");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_an_undo_that_keeps_the_field() {
-    finds_in_turns(ActorMutation::UndoKeepsField, "times | in part");
+    finds(ActorMutation::UndoKeepsField, "times | in part");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_an_undo_that_keeps_staged_changes() {
-    finds_in_turns(ActorMutation::UndoKeepsStaged, "in part | is lost");
+    finds(ActorMutation::UndoKeepsStaged, "in part | is lost");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_an_awaited_entry_that_is_written_alone() {
-    finds_in_turns(ActorMutation::WritesAwaited, "in part | is lost");
-}
-
-#[test]
-#[ignore = "slow: .ci/run planted"]
-fn finds_a_checkpoint_that_leaves_its_reminder() {
-    finds_in_turns(ActorMutation::CheckpointKeepsReminder, "times");
+    finds(ActorMutation::WritesAwaited, "in part | is lost");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_checkpoint_that_leaves_its_message() {
-    finds_in_turns(ActorMutation::CheckpointKeepsMessage, "times");
+    finds(ActorMutation::CheckpointKeepsMessage, "times");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_reply_that_leaves_at_a_call() {
-    finds_in_turns(ActorMutation::CallReleasesReplies, "is lost");
+    finds(ActorMutation::CallReleasesOutputs, "is lost | has left");
 }
 
-struct Game<P> {
-    players: PhantomData<P>,
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_call_that_outlasts_its_turn() {
+    finds(
+        ActorMutation::AllowsChangingCall,
+        "has left | changed another actor",
+    );
+}
+
+struct Game {
     cluster: TestCluster,
     has_children: bool,
     has_database: bool,
@@ -151,9 +141,9 @@ struct Sent {
     is_confirmed: bool,
 }
 
-async fn scripts<P: Plays>() -> Outcome {
+async fn scripts() -> Outcome {
     let sizes = one_of(&[&[1][..], &[3], &[1, 1, 1], &[1, 1, 1]]);
-    let mut game = Game::<P>::start(sizes).await?;
+    let mut game = Game::start(sizes).await?;
     let changes_regions = sizes.len() == 1 && random_below(2) == 0;
     if changes_regions {
         game.cluster.prepare_regions(&[("south", 1), ("west", 1)])?;
@@ -192,10 +182,10 @@ async fn scripts<P: Plays>() -> Outcome {
     Ok(open?)
 }
 
-impl<P: Plays> Game<P> {
-    const FIRST: Name<P> = Name::new("first");
-    const KEYS: Name<P> = Name::new("players");
-    const CHILDREN: Name<ClusterSupervisor<P, ()>> = Name::new("players");
+impl Game {
+    const FIRST: Name<Player> = Name::new("first");
+    const KEYS: Name<Player> = Name::new("players");
+    const CHILDREN: Name<ClusterSupervisor<Player, ()>> = Name::new("players");
 
     async fn start(sizes: &[usize]) -> Result<Self, SimulationError> {
         watch_panics();
@@ -208,8 +198,8 @@ impl<P: Plays> Game<P> {
             .get(key.parse::<usize>().unwrap())
             .map(Connection::another)
         {
-            Some(store) if has_database => P::with(store.clone()).store::<Book>(store),
-            _ => P::with(Connection::default()),
+            Some(store) if has_database => Player::spec(store.clone()).store(store),
+            _ => Player::spec(Connection::default()),
         };
         let program = move |node: ClusterBuilder| {
             let (node, spec) = (node.singleton(Self::FIRST, spec("0")), spec.clone());
@@ -228,7 +218,6 @@ impl<P: Plays> Game<P> {
                 .await?;
         cluster.settle().await?;
         let game = Self {
-            players: PhantomData,
             cluster,
             has_children,
             has_database,
@@ -239,7 +228,7 @@ impl<P: Plays> Game<P> {
                 let children = game.cluster.node("east", 0).supervisor(Self::CHILDREN);
                 children.start(&number.to_string(), ()).await?;
             }
-            assert!(P::prepare(&game.players([number]).await[0]).await);
+            game.players([number]).await[0].fill().await?;
         }
         Ok(game)
     }
@@ -256,7 +245,7 @@ impl<P: Plays> Game<P> {
         let to = one_of(&[0, 1, POISONER]);
         note(format_args!("poisons {to} with {script:?}"));
         let [from, to] = self.players([POISONER, to]).await;
-        P::send(&from, &to, script).await == Ok(Ok(false))
+        send(&from, &to, script).await == Ok(Ok(false))
     }
 
     fn draw(&self, id: u32) -> Script {
@@ -265,11 +254,11 @@ impl<P: Plays> Game<P> {
             ..Script::numbered(random_below(Script::COUNT.into()) as u32)
         };
         script.save = one_of(&[script.save, script.save, Save::None]);
-        if !self.has_database && matches!(script.save, Save::Fails | Save::FailsWithReply) {
-            script.save = Save::Plain;
+        if !self.has_database && matches!(script.save, Save::FailsCheckpoint | Save::FailsLarge) {
+            script.save = Save::Checkpoint;
         }
         // A child that stops in order is deleted.
-        if random_below(2) == 0 || (self.has_children && P::promise(script).next == Next::Stops) {
+        if random_below(2) == 0 || (self.has_children && script.promise().next == Next::Stops) {
             script.end = End::None;
         }
         script
@@ -292,7 +281,7 @@ impl<P: Plays> Game<P> {
     async fn send(&self, index: usize) {
         let sent = self.sent.borrow()[index];
         let [from, to] = self.players([sent.from, sent.to]).await;
-        let answer = P::send(&from, &to, sent.script).await;
+        let answer = send(&from, &to, sent.script).await;
         let sent = &mut self.sent.borrow_mut()[index];
         sent.answers += u32::from(matches!(answer, Ok(_) | Err(CallError::AlreadyHandled)));
         sent.is_confirmed |= answer == Ok(Ok(true));
@@ -309,13 +298,12 @@ impl<P: Plays> Game<P> {
                 .map(|it| self.send(it.script.id as usize)),
         )
         .await;
-        let books =
-            join_all((0..PLAYERS).map(async |it| P::look(&self.players([it]).await[0]).await));
+        let books = join_all((0..PLAYERS).map(async |it| self.players([it]).await[0].show().await));
         let books: Result<Vec<_>, _> = books.await.into_iter().collect();
         let books = books.map_err(|error| format!("a player does not answer: {error}"))?;
         for sent in &sent {
             let count = books[sent.to as usize].0.get(&sent.script.id);
-            sent.check::<P>(count.copied().unwrap_or(0))?;
+            sent.check(count.copied().unwrap_or(0))?;
         }
         if let Some(open) = sent.iter().find(is_open) {
             return Err(format!("{:?} gets no answer", open.script));
@@ -336,7 +324,7 @@ impl<P: Plays> Game<P> {
         Ok(())
     }
 
-    async fn players<const N: usize>(&self, numbers: [u64; N]) -> [ActorRef<P>; N] {
+    async fn players<const N: usize>(&self, numbers: [u64; N]) -> [ActorRef<Player>; N] {
         let node = self.cluster.any_node().await;
         numbers.map(|number| match number {
             0 => node.singleton(Self::FIRST),
@@ -347,19 +335,25 @@ impl<P: Plays> Game<P> {
 }
 
 impl Sent {
-    fn check<P: Plays>(&self, count: u32) -> Result<(), String> {
+    fn check(&self, count: u32) -> Result<(), String> {
         let must_run = !matches!(self.script.way, Way::Call | Way::Cast);
         let runs = RUNS.with_borrow(|it| it.get(&self.script.id).copied());
         let (runs, script) = runs.unwrap_or((0, self.script));
-        let promise = P::promise(script);
+        let promise = script.promise();
         let most = if must_run && runs > 1 {
             1
         } else {
             promise.count
         };
         assert!(count <= most, "{script:?} counts {count} times");
+        // A child starts at once, and may outlive a write that is slow to fail.
+        let has_left = witness::has_seen(script) && script.output != Output::Child;
+        assert!(
+            !has_left || promise.is_seen != Some(false),
+            "the output of {script:?} has left"
+        );
         let must_count = must_run && (runs != 1 || promise.is_saved || promise.runs_again);
-        if count == 0 && (self.is_confirmed || must_count) {
+        if count == 0 && (self.is_confirmed || has_left || must_count) {
             return Err(format!(
                 "{script:?} is lost at {}, after {runs} runs",
                 self.to

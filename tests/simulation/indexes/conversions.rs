@@ -29,17 +29,17 @@ impl From<Euros> for Cents {
 }
 
 #[actor]
-struct Old(#[saved] Euros);
+struct Old(#[autosaved] Euros);
 
 #[actor(name = "Item")]
 impl Old {
-    pub async fn set(&mut self, euros: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&Euros { euros }).await
+    pub fn set(&mut self, euros: u32) {
+        self.0 = Euros { euros };
     }
 }
 
 #[actor]
-struct New(#[saved(from = Euros)] Cents);
+struct New(#[autosaved(from = Euros)] Cents);
 
 #[actor(name = "Item")]
 impl New {}
@@ -60,7 +60,7 @@ fn a_new_conversion_fills_the_index_anew() {
         });
         let cluster = cluster.await?;
         let node = cluster.node("east", 0);
-        node.keyed(OLD).get("lamp").set(40).await??;
+        node.keyed(OLD).get("lamp").set(40).await?;
         tokio::time::sleep(10 * super::SECOND).await;
         let program = |node: ClusterBuilder| {
             (node.keyed(NEW, |_| New::spec())).index(NEW, BY_PRICE, |it: &Cents| [(it.cents, ())])

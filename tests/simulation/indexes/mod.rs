@@ -45,26 +45,19 @@ struct Details {
 }
 
 #[actor]
-struct Photo(#[saved] Details);
+struct Photo(#[autosaved] Details);
 
 #[actor]
 impl Photo {
     #[init]
-    fn open(#[saved] details: Details) -> Self {
+    fn open(#[autosaved] details: Details) -> Self {
         STARTS.set(STARTS.get() + 1);
         Self(details)
     }
 
-    #[pipelined]
-    pub async fn tag(
-        &mut self,
-        edit: u32,
-        tags: Vec<u8>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn tag(&mut self, edit: u32, tags: Vec<u8>) {
         self.0.tags = tags;
         self.0.edits.push(edit);
-        cx.save(&self.0).await
     }
 
     pub async fn clear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -126,7 +119,7 @@ async fn far_regions(
 }
 
 async fn tag(node: &TestNode, key: &str, tags: &[u8]) -> Outcome {
-    Ok(node.keyed(PHOTOS).get(key).tag(1, tags.to_vec()).await??)
+    Ok(node.keyed(PHOTOS).get(key).tag(1, tags.to_vec()).await?)
 }
 
 /// Gives the photos "000", "001" and so on the last digit of their number as a tag.

@@ -109,7 +109,7 @@ fn each_place_has_its_own_rows_and_a_regional_place_keeps_them_in_its_region() {
         let photos = cluster.node("east", 0).keyed(PHOTOS);
         sleep(10 * SECOND).await;
         let mut counts = cluster.row_counts("photos").await;
-        photos.at("west").get("a").tag(1, vec![7]).await??;
+        photos.at("west").get("a").tag(1, vec![7]).await?;
         sleep(SECOND).await;
         assert_eq!(
             read(photos.at("west").index(TAGGED)).await,

@@ -15,6 +15,7 @@ const IDLE_TIME: Duration = Duration::from_millis(600);
 #[actor]
 pub(super) struct Assistant {
     node: String,
+    #[autosaved]
     payments: u64,
     parked: Vec<ReplyPort<String>>,
     watchers: Vec<StreamSender<u32>>,
@@ -23,10 +24,10 @@ pub(super) struct Assistant {
 #[actor]
 impl Assistant {
     #[init]
-    fn open(node: String, #[saved] payments: Option<u64>) -> Self {
+    fn open(node: String, #[autosaved] payments: u64) -> Self {
         Self {
             node,
-            payments: payments.unwrap_or(0),
+            payments,
             parked: Vec::new(),
             watchers: Vec::new(),
         }
@@ -41,20 +42,14 @@ impl Assistant {
     }
 
     /// Saves a payment after this time, and then answers with the name of the node.
-    pub fn pay(
-        &mut self,
-        time: Duration,
-        reply: ReplyPort<Result<String, SaveError>>,
-        cx: &mut Context<Self>,
-    ) {
+    pub fn pay(&mut self, time: Duration, reply: ReplyPort<String>, cx: &mut Context<Self>) {
         cx.pipe_reply(sleep(time), reply, |me, ()| me.paid())
             .expect("the actor has few tasks");
     }
 
-    pub async fn paid(&mut self, cx: &mut Context<Self>) -> Result<String, SaveError> {
+    pub fn paid(&mut self) -> String {
         self.payments += 1;
-        cx.save(&self.payments).await?;
-        Ok(self.node.clone())
+        self.node.clone()
     }
 
     /// Asks another actor for its node after this time, in a pipe.

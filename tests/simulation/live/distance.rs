@@ -114,7 +114,7 @@ async fn crossings(
     let (room, before) = (holder.singleton(LOBBY), delayed_bytes());
     let text = "x".repeat(EVENT_BYTES as usize);
     for _ in 0..EVENTS {
-        room.say_pipelined(text.clone()).await??;
+        room.say(text.clone()).await?;
         let texts = try_join_all(subscriptions.iter_mut().map(next_text)).await?;
         assert!(texts.iter().all(|it| *it == text));
     }

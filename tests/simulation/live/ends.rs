@@ -74,7 +74,7 @@ async fn up_to_date(
     room: &ActorRef<Room>,
 ) -> Result<Subscription<Line>, SimulationError> {
     let mut lines = subscribe(node, room, Position::NOW).await?;
-    room.say("old".to_owned()).await??;
+    room.say("old".to_owned()).await?;
     assert_eq!(next_text(&mut lines).await?, "old");
     Ok(lines)
 }
@@ -94,7 +94,7 @@ async fn is_replaced(
 
     // The new history grows beyond the old position, so its numbers alone would fit.
     let mut anew = subscribe(node, room, Position::NOW).await?;
-    while room.say("new".to_owned()).await?? <= position.number() {}
+    while room.say("new".to_owned()).await? <= position.number() {}
     assert_eq!(next_text(&mut anew).await?, "new");
     assert_eq!(next_text(&mut stalled).await, Err(Replaced));
     assert_eq!(subscribe(node, room, position).await.err(), Some(Replaced));
@@ -106,7 +106,7 @@ async fn is_restored(node: &TestNode, room: &ActorRef<Room>, selection: &str) ->
         .config_file()
         .with_file_name(selection.replace([' ', '-'], ""));
     let file = file.display();
-    room.say("kept".to_owned()).await??;
+    room.say("kept".to_owned()).await?;
     operate(node, &format!("backup {file} {selection}")).await?;
     let restore = format!("restore {file} {selection} --replace --undo {file}.undo");
     is_replaced(node, room, operate(node, &restore)).await?;
@@ -121,7 +121,7 @@ async fn is_pruned(node: &TestNode, room: &ActorRef<Room>) -> Outcome {
     let mut stalled = up_to_date(node, room).await?;
     let mut steady = subscribe(node, room, Position::NOW).await?;
     for text in ["pruned", "kept"] {
-        let number = room.say(text.to_owned()).await??;
+        let number = room.say(text.to_owned()).await?;
         room.prune(number - 1).await??;
         assert_eq!(next_text(&mut steady).await?, text);
     }
@@ -137,7 +137,7 @@ async fn is_pruned(node: &TestNode, room: &ActorRef<Room>) -> Outcome {
             "kept"
         );
     }
-    room.say("new".to_owned()).await??;
+    room.say("new".to_owned()).await?;
     assert_eq!(next_text(&mut steady).await?, "new");
     Ok(())
 }

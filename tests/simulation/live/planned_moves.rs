@@ -241,7 +241,7 @@ impl Work<'_> {
             Self::None => {}
             Self::Pipe => {
                 let before = actor.payments().await?;
-                assert_eq!(actor.pay(WORK_TIME).await, Ok(Ok(holder.to_owned())));
+                assert_eq!(actor.pay(WORK_TIME).await, Ok(holder.to_owned()));
                 assert_eq!(actor.payments().await, Ok(before + 1));
             }
             Self::PipeToOwnKey => {

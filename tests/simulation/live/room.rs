@@ -20,17 +20,15 @@ pub(super) struct Line {
 #[actor]
 pub(super) struct Room {
     node: String,
+    #[autosaved]
     count: u64,
 }
 
 #[actor]
 impl Room {
     #[init]
-    fn open(node: String, #[saved] count: Option<u64>) -> Self {
-        Self {
-            node,
-            count: count.unwrap_or(0),
-        }
+    fn open(node: String, #[autosaved] count: u64) -> Self {
+        Self { node, count }
     }
 
     pub fn node(&self) -> String {
@@ -38,34 +36,12 @@ impl Room {
     }
 
     /// Returns the number of the line.
-    pub async fn say(&mut self, text: String, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn say(&mut self, text: String, cx: &mut Context<Self>) -> u64 {
         let line = self.next_line(text, cx);
-        cx.save(&self.count).put(LINES, &self.count, &line).await?;
-        Ok(self.count)
+        cx.put(LINES, &self.count, &line).stage();
+        self.count
     }
 
-    pub async fn say_with_reply(
-        &mut self,
-        text: String,
-        cx: &mut Context<Self>,
-    ) -> Result<u64, SaveError> {
-        let line = self.next_line(text, cx);
-        cx.save_with_reply(&self.count)
-            .put(LINES, &self.count, &line)
-            .await?;
-        Ok(self.count)
-    }
-
-    #[pipelined]
-    pub async fn say_pipelined(
-        &mut self,
-        text: String,
-        cx: &mut Context<Self>,
-    ) -> Result<u64, SaveError> {
-        self.say(text, cx).await
-    }
-
-    #[pipelined]
     pub async fn lines(&mut self, after: Position, cx: &mut Context<Self>) -> Events<Line> {
         cx.events(LINES, after, self.count).await
     }

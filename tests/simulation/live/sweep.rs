@@ -115,23 +115,10 @@ impl<'a> Chat<'a> {
         let call = async |_| {
             let (room, line, limit) = (self.any_ref().await, text.clone(), 4 * SECOND);
             let reply = match way {
-                0 => room.say(line).timeout(limit).once(text.clone()).await,
-                1 => {
-                    room.say_with_reply(line)
-                        .timeout(limit)
-                        .once(text.clone())
-                        .await
-                }
-                2 => {
-                    room.say_pipelined(line)
-                        .timeout(limit)
-                        .once(text.clone())
-                        .await
-                }
-                3 => room.say(line).await,
-                _ => room.say_pipelined(line).await,
+                0..3 => room.say(line).timeout(limit).once(text.clone()).await,
+                _ => room.say(line).await,
             };
-            if let Ok(Ok(number)) = reply {
+            if let Ok(number) = reply {
                 self.confirmed.borrow_mut().push((number, text.clone()));
             }
         };
@@ -188,7 +175,7 @@ impl<'a> Chat<'a> {
     async fn check(&self) -> Outcome {
         // The last line shows that each subscription is live, and that none has a line too many.
         let room = self.any_ref().await;
-        room.say_pipelined("bye".to_owned()).once("bye").await??;
+        room.say("bye".to_owned()).once("bye").await?;
         let table = room.table().timeout(30 * SECOND).await??;
         let confirmed = self.confirmed.take();
         let epochs: BTreeSet<_> = table.iter().map(|it| it.1.epoch).collect();

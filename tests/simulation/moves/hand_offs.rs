@@ -35,7 +35,7 @@ fn finds_a_move_that_ignores_shapes() {
 async fn unreadable_state() -> Outcome {
     let cluster = three_regions().await?;
     let [east, south, _] = nodes(&cluster);
-    east.singleton(SINGLETON).save(7).await??;
+    east.singleton(SINGLETON).save(7).await?;
     let name = Name::new(SINGLETON.as_str());
     south.leave().await?;
     south

@@ -26,7 +26,7 @@ async fn lost_state() -> Outcome {
     let [east, south, west] = nodes(&cluster);
     tokio::join!(south.kill(), west.kill());
     let saved = east.singleton(SINGLETON).save(1).await;
-    assert!(!matches!(saved, Ok(Ok(()))), "only the east has the save");
+    assert!(!matches!(saved, Ok(())), "only the east has the save");
     east.kill().await;
     cluster.set_round_trip("west", "east", SECOND / 10);
     cluster.set_round_trip("west", "south", SECOND / 4);

@@ -46,20 +46,18 @@ pub(super) struct SeenStep {
 pub(super) struct Scripted {
     node: String,
     key: String,
+    #[autosaved]
+    number: u64,
 }
 
 #[actor]
 impl Scripted {
     #[init]
-    async fn start(
-        node: String,
-        key: String,
-        #[saved] _saved: Option<u64>,
-    ) -> Result<Self, String> {
+    async fn start(node: String, key: String, #[autosaved] number: u64) -> Result<Self, String> {
         if FAILING_NODE.with_borrow(|it| *it == node) {
             return Err("its node lacks a file".to_owned());
         }
-        let actor = Self { node, key };
+        let actor = Self { node, key, number };
         actor.record(Step::Starting);
         sleep(START_TIME.get()).await;
         actor.record(Step::Started);
@@ -70,8 +68,8 @@ impl Scripted {
         self.node.clone()
     }
 
-    pub async fn save(&mut self, number: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&number).await
+    pub fn save(&mut self, number: u64) {
+        self.number = number;
     }
 
     /// Gives the actor a task that survives its kill, so that the actor never ends.

@@ -30,43 +30,40 @@ pub(super) enum Cost {
 }
 
 #[actor]
-pub(super) struct Counter(u32);
+pub(super) struct Counter(#[autosaved] u32);
 
 #[actor]
 impl Counter {
-    #[init]
-    fn open(#[saved] count: Option<u32>) -> Self {
-        Self(count.unwrap_or(0))
-    }
-
     pub(super) async fn work(
         &mut self,
         cost: Cost,
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
         WORKED.set(WORKED.get() + 1);
-        self.0 += 1;
         match cost {
             Cost::Processor => compute(SLOW),
             Cost::Mailbox => sleep(SLOW).await,
-            Cost::Store => cx.save_with_reply(&self.0).await?,
+            Cost::Store => {
+                self.0 += 1;
+                cx.save(&self.0).await?;
+            }
         }
         Ok(())
     }
 
-    pub(super) fn note(&mut self, number: u32) {
+    pub(super) fn note(&self, number: u32) {
         NOTED.with_borrow_mut(|it| it.push(number));
     }
 
     /// Lets `to` note three numbers: by a call, by a durable message, and by a reminder of its own.
     pub(super) async fn pass_on(
-        &mut self,
+        &self,
         number: u32,
         to: [ActorRef<Counter>; 2],
         cx: &mut Context<Self>,
     ) -> Result<(), HandlerError> {
         to[0].remind(number).timeout(20 * super::SECOND).await??;
-        Ok(cx.save(&self.0).send(to[1].note(number + 1)).await?)
+        Ok(cx.send(to[1].note(number + 1)).await?)
     }
 
     pub(super) async fn remind(

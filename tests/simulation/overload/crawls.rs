@@ -24,6 +24,7 @@ thread_local! {
 
 #[actor]
 struct Page {
+    #[autosaved]
     visits: u32,
     watcher: Option<StreamSender<u32>>,
 }
@@ -31,12 +32,11 @@ struct Page {
 #[actor]
 impl Page {
     #[init]
-    fn open(#[saved] visits: Option<u32>, cx: &mut Context<Self>) -> Self {
+    fn open(#[autosaved] visits: u32, cx: &mut Context<Self>) -> Self {
         RUNNING.set(RUNNING.get() + 1);
         RUNNING_MAX.set(RUNNING_MAX.get().max(RUNNING.get()));
         let key = cx.key().expect("it has a key").to_owned();
         STARTS.with_borrow_mut(|it| *it.entry(key).or_default() += 1);
-        let visits = visits.unwrap_or(0);
         let watcher = None;
         Self { visits, watcher }
     }
@@ -50,10 +50,9 @@ impl Page {
         self.visits
     }
 
-    pub(crate) async fn visit(&mut self, cx: &mut Context<Self>) -> Result<u32, SaveError> {
+    pub(crate) fn visit(&mut self) -> u32 {
         self.visits += 1;
-        cx.save(&self.visits).await?;
-        Ok(self.visits)
+        self.visits
     }
 
     pub(crate) fn watch(&mut self, cx: &mut Context<Self>) -> ReplyStream<u32> {
@@ -121,7 +120,7 @@ fn more_callers_than_actors_lose_no_call_and_no_save() {
         let (cluster, pages) = start().await?;
         let visitor = async |number: u32| {
             for visits in 1..=4 {
-                assert_eq!(pages.get(&number.to_string()).visit().await??, visits);
+                assert_eq!(pages.get(&number.to_string()).visit().await?, visits);
                 sleep(10 * MS).await;
             }
             Outcome::Ok(())

@@ -17,8 +17,6 @@ use tokio::task::JoinSet;
 use self::store::{UnreliableStore, pause};
 
 const VALUES: Table<u64, String> = Table::new("values");
-/// The version of the last `forget`, which leaves no state.
-const FORGOTTEN: Table<u8, u64> = Table::new("forgotten");
 const KEYS: u64 = 24;
 const TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -53,16 +51,17 @@ fn ensure(holds: bool, violation: &str) {
 }
 
 #[actor]
-struct Subject(Version);
+struct Subject {
+    /// The index of the version in the model.
+    #[autosaved]
+    number: u64,
+    version: Version,
+}
 
 #[actor]
 impl Subject {
     #[init]
-    async fn open(#[saved] number: Option<u64>, cx: &mut Context<Self>) -> Result<Self, ReadError> {
-        let number = match number {
-            Some(number) => number,
-            None => cx.get(FORGOTTEN, &0).await?.unwrap_or(0),
-        };
+    fn open(#[autosaved] number: u64) -> Self {
         let version = model().versions[number as usize].clone();
         let has_all = model().confirmed.iter().all(|(call, reply)| {
             version
@@ -71,13 +70,13 @@ impl Subject {
                 .is_some_and(|first| reply.is_none_or(|it| it == *first))
         });
         ensure(has_all, "a confirmed call is lost");
-        Ok(Self(version))
+        Self { number, version }
     }
 
-    pub async fn plain(&mut self, call: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub async fn play(&mut self, call: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         let reply = model().versions.len() as u64;
         ensure(
-            self.0.calls.insert(call, reply).is_none(),
+            self.version.calls.insert(call, reply).is_none(),
             "a call has run twice",
         );
         for _ in 0..=random_below(5) / 4 {
@@ -92,15 +91,10 @@ impl Subject {
         Ok(reply)
     }
 
-    #[pipelined]
-    pub async fn pipelined(&mut self, call: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-        self.plain(call, cx).await
-    }
-
     pub async fn read_all(&self, cx: &mut Context<Self>) -> Result<(), ReadError> {
         let all = cx.range(VALUES, ..).collect().await?;
         ensure(
-            BTreeMap::from_iter(all) == self.0.table,
+            BTreeMap::from_iter(all) == self.version.table,
             "the table differs",
         );
         Ok(())
@@ -109,34 +103,36 @@ impl Subject {
 
 impl Subject {
     async fn change(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        let (number, table) = (model().versions.len() as u64, &mut self.0.table);
-        let mut saving = match random_below(60) {
-            0 => {
-                table.clear();
-                cx.forget().put(FORGOTTEN, &0, &number)
-            }
-            1..30 => cx.save(&number),
-            _ => cx.save_with_reply(&number),
-        };
+        let (number, table) = (model().versions.len() as u64, &mut self.version.table);
+        let forgets = random_below(60) == 0;
+        if forgets {
+            table.clear();
+            cx.forget().stage();
+        }
         for _ in 0..random_below(5) {
             let key = random_below(KEYS);
-            saving = if random_below(3) == 0 {
+            if random_below(3) == 0 {
                 table.remove(&key);
-                saving.remove(VALUES, &key)
+                cx.remove(VALUES, &key).stage();
             } else {
                 table.insert(key, format!("{number:10}").repeat(60));
-                saving.put(VALUES, &key, &table[&key])
-            };
+                cx.put(VALUES, &key, &table[&key]).stage();
+            }
         }
-        model().versions.push(self.0.clone());
-        saving.await
+        self.number = number;
+        model().versions.push(self.version.clone());
+        // A checkpoint keeps the number after a `forget`.
+        if forgets || random_below(3) == 0 {
+            cx.save(&self.number).await?;
+        }
+        Ok(())
     }
 
     async fn read(&self, cx: &mut Context<Self>) -> Result<(), ReadError> {
         let (key, limit) = (random_below(KEYS), random_below(KEYS) as usize);
         let (mut cursor, mut expected) = (
             cx.range(VALUES, key..),
-            Vec::from_iter(self.0.table.clone().split_off(&key)),
+            Vec::from_iter(self.version.table.clone().split_off(&key)),
         );
         if random_below(2) == 0 {
             cursor = cursor.rev();
@@ -148,21 +144,20 @@ impl Subject {
             "a range differs",
         );
         ensure(
-            cx.get(VALUES, &key).await?.as_ref() == self.0.table.get(&key),
+            cx.get(VALUES, &key).await?.as_ref() == self.version.table.get(&key),
             "an entry differs",
         );
         Ok(())
     }
 }
 
-/// Makes a call. Its number decides on its method, and the even ones have an idempotency key.
+/// Makes a call. The even ones have an idempotency key.
 async fn make_call(subject: ActorRef<Subject>, call: u64) {
     let key = format!("{call:200}");
-    let reply = match call % 8 {
-        0 => subject.plain(call).once(key).timeout(TIMEOUT).await,
-        1 => subject.plain(call).timeout(TIMEOUT).await,
-        2 | 4 | 6 => subject.pipelined(call).once(key).timeout(TIMEOUT).await,
-        _ => subject.pipelined(call).timeout(TIMEOUT).await,
+    let request = subject.play(call).timeout(TIMEOUT);
+    let reply = match call % 2 {
+        0 => request.once(key).await,
+        _ => request.await,
     };
     match reply {
         Ok(Ok(reply)) => model().confirmed.push((call, Some(reply))),

@@ -79,7 +79,6 @@ pub(super) async fn refused_turns() -> crate::Outcome {
     let cluster = one_node(program).await?;
     for (id, flaw, reason) in [
         ("a", Flaw::Checkpoint, "checkpoint"),
-        ("b", Flaw::RemoveRange, "`remove_range`"),
         ("c", Flaw::KeptPort, "has not answered"),
         ("d", Flaw::LargeReply, "more than 64 KiB"),
     ] {
@@ -162,15 +161,15 @@ fn a_plain_actor_gets_the_reply_of_its_call() {
 
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
-fn a_call_waits_and_is_named_while_its_receiver_saves_by_hand() {
+fn a_call_waits_and_is_named_while_its_receiver_has_no_state() {
     #[actor]
-    struct ByHand(#[saved] u64);
+    #[derive(Default)]
+    struct Stateless(u64);
 
     #[actor(name = "simulation::Wallet")]
-    impl ByHand {
-        pub(super) async fn credit(&mut self, cents: u64, cx: &mut Context<Self>) -> u64 {
+    impl Stateless {
+        pub(super) fn credit(&mut self, cents: u64) -> u64 {
             self.0 += cents;
-            drop(cx.save(&self.0).await);
             self.0
         }
     }
@@ -183,7 +182,7 @@ fn a_call_waits_and_is_named_while_its_receiver_saves_by_hand() {
         });
         let old = |node: ClusterBuilder| match node.config().node.region.as_str() {
             "east" => program(node),
-            _ => node.keyed(Name::new("wallets"), |_| ByHand::spec()),
+            _ => node.keyed(Name::new("wallets"), |_| Stateless::spec()),
         };
         let regions = [("east", 1), ("west", 1), ("south", 1)];
         let cluster = TestCluster::start_with(

@@ -76,7 +76,7 @@ fn finds_a_cancellation_after_a_commit() {
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_call_whose_mark_is_saved_without_its_reply() {
     is_found(
-        ActorMutation::CallMakesCheckpoint,
+        ActorMutation::WritesCheckpointOfMessage,
         calls::refused_turns,
         "no stall",
     );

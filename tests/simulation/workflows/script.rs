@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
-use quorate::durable::{Effect, EffectAttempt, EffectError, GaveUp, Table};
+use quorate::durable::{Effect, EffectAttempt, EffectError, GaveUp};
 use quorate::testing::{Simulation, SimulationError};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
@@ -28,8 +28,6 @@ pub(super) static WALLETS: Name<Wallet> = Name::new("wallets");
 /// Takes a label and its time in milliseconds, and returns the label.
 static ACT: Effect<(String, u64), String> = Effect::new("act");
 pub(super) static DECLINE: Effect<(), Result<(), String>> = Effect::new("decline");
-static NOTES: Table<u64, u8> = Table::new("notes");
-
 pub(super) type Ending = Result<String, String>;
 pub(super) type Script = WorkflowRef<u32, String, String>;
 type Function = Rc<dyn Fn(Steps) -> LocalBoxFuture<'static, Ending>>;
@@ -48,7 +46,6 @@ pub(super) enum Flaw {
     Status(u16),
     Panic,
     Checkpoint,
-    RemoveRange,
     KeptPort,
     LargeReply,
 }
@@ -100,12 +97,11 @@ impl Wallet {
             Flaw::None => Ok(done(())),
             Flaw::Status(status) => Err(HandlerError::new(status, "not now")),
             Flaw::Panic => panic!("a planned failure"),
-            Flaw::Checkpoint => cx.save(&self.cents).await.map(done).map_err(Into::into),
-            Flaw::RemoveRange => cx
-                .remove_range(NOTES, ..)
-                .await
-                .map(done)
-                .map_err(Into::into),
+            Flaw::Checkpoint => {
+                let saved = cx.save(&self.cents).await;
+                self.cents += 1;
+                saved.map(done).map_err(Into::into)
+            }
             Flaw::KeptPort => return self.kept.push(reply),
             Flaw::LargeReply => Ok("x".repeat(70_000)),
         };

@@ -1,5 +1,6 @@
 //! A stream is a prefix of its items and then one end, wherever its reader is.
 
+use std::pin::pin;
 use std::sync::atomic::Ordering::SeqCst;
 
 use quorate::background::TASKS_MAX;
@@ -39,7 +40,7 @@ fn a_stream_that_is_cut_off_has_its_items_and_then_the_reason() {
 
             let overrun = room.watch().await.unwrap();
             for line in 1..=3 {
-                room.say(line).await.unwrap().unwrap();
+                room.say(line).await.unwrap();
             }
             assert_eq!(rest(overrun).await, [Ok(1), Ok(2), Err(Abandoned)]);
 
@@ -47,7 +48,7 @@ fn a_stream_that_is_cut_off_has_its_items_and_then_the_reason() {
                 room.watch().await.unwrap(),
                 room.slowly(vec![50]).await.unwrap(),
             );
-            room.say(4).await.unwrap().unwrap();
+            room.say(4).await.unwrap();
             let Err(CallError::Exited(panic)) = room.stall(13).await else {
                 panic!("the room lives")
             };
@@ -101,7 +102,7 @@ fn a_drop_cancels_a_silent_source_before_and_after_the_first_poll() {
 }
 
 #[test]
-fn items_of_a_pipelined_method_leave_after_their_save_or_never() {
+fn items_of_a_turn_leave_after_their_save_or_never() {
     near_and_far(async |World { room, outside, .. }| {
         let mut watched = room.watch().await.unwrap();
         outside.store.hold();
@@ -114,7 +115,10 @@ fn items_of_a_pipelined_method_leave_after_their_save_or_never() {
 
         let watched = room.watch().await.unwrap();
         room.recite().cast().unwrap();
-        assert_eq!(rest(watched).await, [0, 1, 2, 3, 4].map(Ok));
+        let mut recited = pin!(rest(watched));
+        assert!(waits(&mut recited).await);
+        outside.store.end_oldest(Ok(())).await;
+        assert_eq!(recited.await, [0, 1, 2, 3, 4].map(Ok));
     });
 }
 

@@ -34,6 +34,7 @@ pub(super) enum Mood {
 
 #[actor(stop_after_idle = "60s")]
 pub(super) struct Room {
+    #[autosaved]
     count: u64,
     outside: Arc<Outside>,
     watchers: Vec<StreamSender<u64>>,
@@ -43,9 +44,9 @@ pub(super) struct Room {
 #[actor(name = "chat::Room")]
 impl Room {
     #[init]
-    pub(super) fn open(#[saved] count: Option<u64>, outside: Arc<Outside>) -> Self {
+    pub(super) fn open(#[autosaved] count: u64, outside: Arc<Outside>) -> Self {
         Self {
-            count: count.unwrap_or(0),
+            count,
             outside,
             watchers: Vec::new(),
             parked: None,
@@ -95,13 +96,10 @@ impl Room {
     }
 
     /// Saves a line, and tells the watchers.
-    #[pipelined]
-    pub(super) async fn say(&mut self, line: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub(super) fn say(&mut self, line: u64, cx: &mut Context<Self>) {
         self.count += 1;
         self.watchers.retain(|it| it.try_send(line).is_ok());
-        cx.save_with_reply(&self.count)
-            .put(LINES, &self.count, &line)
-            .await
+        cx.put(LINES, &self.count, &line).stage();
     }
 
     pub(super) async fn say_all(
@@ -111,15 +109,15 @@ impl Room {
     ) -> Result<(), SaveError> {
         let keys = self.count + 1..;
         self.count += lines.len() as u64;
-        let save = cx.save_with_reply(&self.count);
+        let save = cx.save(&self.count);
         keys.zip(lines)
             .fold(save, |save, (key, line)| save.put(LINES, &key, &line))
             .await
     }
 
     /// Sends more items than fit to the last watcher, and finishes its stream.
-    #[pipelined]
-    pub(super) async fn recite(&mut self) {
+    pub(super) async fn recite(&mut self, cx: &mut Context<Self>) {
+        cx.save(&self.count).await.unwrap();
         let watcher = self.watchers.pop().unwrap();
         for number in 0..5 {
             watcher.send(number).await.unwrap();
@@ -146,13 +144,8 @@ impl Room {
     /// Saves a line whose value the same write corrects.
     pub(super) async fn correct(&mut self, cx: &mut Context<Self>) {
         self.count += 1;
-        let saving = cx.save(&self.count).put(LINES, &self.count, &0);
+        let saving = cx.put(LINES, &self.count, &0);
         saving.put(LINES, &self.count, &self.count).await.unwrap();
-    }
-
-    /// Forgets everything but the count in memory.
-    pub(super) async fn clear(&mut self, cx: &mut Context<Self>) {
-        cx.forget().await.unwrap();
     }
 
     /// Removes one line, or forgets everything.

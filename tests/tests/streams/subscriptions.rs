@@ -90,9 +90,9 @@ fn an_event_leaves_after_its_save_or_never() {
                 let key = format!("{way} {line}");
                 let say = async {
                     match way {
-                        1 => room.say(line).await,
+                        1 => room.say(line).await.map(Ok),
                         2 => room.say_all(vec![line]).await,
-                        3 => room.say(line).once(key).await,
+                        3 => room.say(line).once(key).await.map(Ok),
                         _ => room.say_all(vec![line]).once(key).await,
                     }
                 };
@@ -229,20 +229,5 @@ fn a_subscriber_gets_the_stored_value_of_an_event_that_is_put_twice() {
         let mut live = world.subscribe(Position::NOW).await.unwrap();
         world.room.correct().await.unwrap();
         expect(&mut live, [1]).await;
-    });
-}
-
-#[test]
-fn a_position_from_a_forgotten_count_skips_no_event() {
-    near_and_far(async |world| {
-        world.say(1..=2).await;
-        world.room.clear().await.unwrap();
-        let after = world.subscribe(Position::NOW).await.unwrap().position();
-        world.room.stall(13).await.unwrap_err();
-        world.say(1..=3).await;
-        assert_eq!(
-            world.subscribe(after).await.unwrap_err(),
-            SubscriptionError::Replaced
-        );
     });
 }

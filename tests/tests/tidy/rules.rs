@@ -23,7 +23,7 @@ const PAGES: [(char, &[&str], &str); 16] = [
     ),
     (
         'F',
-        &["framework/src/actor/durable", "framework/src/storage"],
+        &["framework/src/durable", "framework/src/storage"],
         "docs/internals/effects.md",
     ),
     ('S', &["framework/src"], "docs/internals/streams.md"),
@@ -41,6 +41,7 @@ const PAGES: [(char, &[&str], &str); 16] = [
         'D',
         &[
             "framework/src/actor",
+            "framework/src/durable",
             "framework/src/storage",
             "regions/src",
             "tests/tests",
@@ -51,6 +52,7 @@ const PAGES: [(char, &[&str], &str); 16] = [
         'T',
         &[
             "framework/src/actor",
+            "framework/src/durable",
             "framework/src/storage",
             "regions/src",
             "tests/tests",
@@ -61,6 +63,7 @@ const PAGES: [(char, &[&str], &str); 16] = [
         'E',
         &[
             "framework/src/actor",
+            "framework/src/durable",
             "framework/src/storage",
             "framework/src/message/schema",
             "framework/src/testing",
@@ -70,7 +73,7 @@ const PAGES: [(char, &[&str], &str); 16] = [
     (
         'G',
         &["framework/src", "tests/tests"],
-        "docs/internals/pipelined-saves.md",
+        "docs/internals/turns.md",
     ),
     (
         'K',

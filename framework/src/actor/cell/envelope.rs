@@ -11,8 +11,8 @@ use std::time::Instant;
 
 use crate::actor::Actor;
 use crate::actor::context::WindowTicket;
-use crate::actor::durable::once::OnceDelivery;
 use crate::actor::request::Refusal;
+use crate::durable::once::OnceDelivery;
 use crate::header::link::ExitSignal;
 use crate::header::monitor::Down;
 use crate::header::open_work::OpenWork;

@@ -249,7 +249,7 @@ impl<A: Actor> ActorCell<A> {
 
     #[inline]
     fn allows_inline(&self) -> bool {
-        !A::HAS_PIPELINED && self.header.lease().is_none() && self.handler_time.allows_inline()
+        !A::IS_AUTOSAVED && self.header.lease().is_none() && self.handler_time.allows_inline()
     }
 
     /// Returns the policy by which the supervisor restarts and stops the actor.

@@ -13,13 +13,12 @@ use tokio::time::sleep;
 
 use super::{Context, Owned};
 use crate::actor::Actor;
-use crate::actor::durable::pipeline;
+use crate::actor::outputs;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::start::child::Child;
 use crate::actor::start::spec::Spec;
 use crate::actor::start::start_error::StartError;
 use crate::actor::system::{Starting, System};
-use crate::actor::turn::sends;
 use crate::header::deadlock::Callee;
 use crate::header::link::Drainable;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -39,6 +38,9 @@ impl<A: Actor> Context<A> {
     /// The child is never restarted, whatever its spec says, and its failure does not end this
     /// actor. For restarts, make the child a supervisor. When the child ends, the `#[down]` hook
     /// gets a [`Down`](crate::lifecycle::Down) with its true reason, however early that is.
+    ///
+    /// The child starts at once, without waiting for the write of this turn. If the turn is undone
+    /// or its write fails, the child is stopped, and no `Down` follows.
     ///
     /// The child never outlives this incarnation. All children are stopped at the same time, when
     /// this actor ends or is reinitialised. That happens after its `#[stopped]`, which can still
@@ -64,10 +66,9 @@ impl<A: Actor> Context<A> {
         if self.cell.header.lease().is_some() {
             return Err(StartError::OwnerHasLease);
         }
-        sends::note();
-        if let Some(flushing) = pipeline::flush() {
-            flushing.await.map_err(StartError::not_saved)?;
-        }
+        outputs::supervisor_request()
+            .await
+            .map_err(StartError::not_saved)?;
         if self.children().parent.depth() > OWNERS_MAX {
             return Err(StartError::TooManyOwners);
         }
@@ -81,6 +82,7 @@ impl<A: Actor> Context<A> {
         let (monitor, starting) = self.start_child(OwnedChild {
             child,
             drainable: ActorRef::raw(&actor).drainable(),
+            is_undone: false,
         });
         let started = starting.finished().await;
         if started.is_err() {
@@ -93,7 +95,18 @@ impl<A: Actor> Context<A> {
         let (system, monitor) = (self.system().clone(), MonitorId::next());
         let header = owned.child.header();
         header.monitor_before_start(self.watcher(monitor, header.id).awaiting_end());
-        (monitor, self.children().start(monitor, owned, &system))
+        let (header, children) = (owned.child.header_ref(), self.children());
+        let starting = children.start(monitor, owned, &system);
+        outputs::child(|| {
+            let (all, stop) = (Arc::clone(&children.children), system.stopper(header));
+            move || {
+                all.lock()
+                    .entry(monitor)
+                    .and_modify(|it| it.is_undone = true);
+                stop();
+            }
+        });
+        (monitor, starting)
     }
 
     fn children(&mut self) -> &OwnedChildren {
@@ -117,6 +130,8 @@ struct OwnedChild {
     child: Arc<dyn Child>,
     /// `None` for a supervisor.
     drainable: Option<Drainable>,
+    /// Whether the turn that has started the child was undone, so that its `Down` is dropped.
+    is_undone: bool,
 }
 
 /// The children of one incarnation.
@@ -166,10 +181,10 @@ impl OwnedChildren {
         (children.values().filter_map(|it| it.drainable.clone())).collect()
     }
 
-    /// Forgets the child of this monitor. Returns whether there was one.
+    /// Forgets the child of this monitor. Returns whether its owner must get the `Down`.
     pub(super) fn remove(&self, monitor: MonitorId) -> bool {
         let removed = self.children.lock().remove(&monitor);
-        removed.is_some()
+        removed.is_some_and(|it| !it.is_undone)
     }
 
     /// Stops all children, and waits until each has ended or is given up as stuck.

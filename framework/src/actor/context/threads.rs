@@ -16,7 +16,7 @@ use tracing::Span;
 
 use super::Context;
 use crate::actor::Actor;
-use crate::actor::turn::sends;
+use crate::actor::outputs;
 use crate::header::current::Current;
 use crate::header::exit::{ExitReason, log_failure};
 use crate::header::signals::Signal;
@@ -88,7 +88,7 @@ impl<A: Actor> Context<A> {
         &mut self,
         make: impl FnOnce() -> Result<T, E> + Send + 'static,
     ) -> Result<OnThread<T>, E> {
-        sends::note();
+        outputs::immediate();
         let actor = Arc::new(Current::of(&self.cell.header_ref()));
         let threads = &mut self.dependents().threads;
         threads.wait_for_unused().await;
@@ -120,7 +120,7 @@ impl<T: 'static> OnThread<T> {
         &self,
         job: impl FnOnce(&mut T) -> R + Send + 'static,
     ) -> R {
-        sends::note();
+        outputs::immediate();
         let (reply, answer) = oneshot::channel();
         let (actor, span) = (Current::clone(&self.actor), Span::current());
         let job: Job<T> = Box::new(move |value| {

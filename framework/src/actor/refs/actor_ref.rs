@@ -17,7 +17,7 @@ use super::redirect::{RedirectTarget, Redirector};
 use crate::actor::context::Context;
 use crate::actor::request::CastError;
 use crate::actor::request::cast::log_if_full;
-use crate::actor::{Actor, ActorHandle};
+use crate::actor::{Actor, ActorHandle, outputs};
 use crate::header::exit::ExitReason;
 use crate::header::link::ExitError;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -151,7 +151,7 @@ impl<A: Actor> ActorRef<A> {
     /// Those of [`Request::cast`](crate::Request::cast). [`CastError::Unencodable`] when the actor
     /// is on another node.
     pub fn send(this: &Self, message: A::Message) -> Result<(), CastError<A::Message>> {
-        let sent = Self::raw(this).send_message(message);
+        let sent = outputs::message(Self::raw(this), message);
         sent.inspect_err(|error| log_if_full(error, A::NAME, None))
     }
 

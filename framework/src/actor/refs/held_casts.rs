@@ -437,7 +437,7 @@ impl<A: Actor> Queue<A> {
 /// cast can wait in its mailbox.
 pub(crate) fn is_stopping<A: Actor>(cell: &ActorCell<A>) -> bool {
     let reason = cell.header.ending(cell.header.incarnation());
-    reason.is_some_and(|it| it.is_expected())
+    reason.is_some_and(|it| it.is_expected()) || cell.header.signals.has_shutdown()
 }
 
 impl<A: Actor> Monitored<A> {

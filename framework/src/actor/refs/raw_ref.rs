@@ -11,12 +11,11 @@ use super::redirect::RedirectTarget;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt};
 use crate::actor::cell::{ActorCell, NoRoom};
-use crate::actor::durable::pipeline;
+use crate::actor::outputs;
 use crate::actor::request::node_link::{MessageHead, RemoteActor, SendError};
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::request::{CastError, Interface, Method};
 use crate::actor::start::spec::type_of;
-use crate::actor::turn::sends;
 use crate::header::exit::ExitReason;
 use crate::header::link::{Drainable, ExitError};
 use crate::header::monitor::{MonitorId, Watcher};
@@ -208,7 +207,7 @@ impl<A: Actor> RawRef<A> {
 
     /// Signals an actor in this process. Does nothing for an actor on another node.
     pub(crate) fn signal(&self, signal: Signal) {
-        sends::note();
+        outputs::immediate();
         match &self.to {
             To::Local(cell) if self.may_reach(cell) => cell.signal(signal),
             To::Local(_) | To::Remote(_) => {}
@@ -222,7 +221,7 @@ impl<A: Actor> RawRef<A> {
 
     /// Sends an exit signal to an actor in this process.
     pub(crate) fn exit(&self, reason: ExitReason) -> Result<(), ExitError> {
-        sends::note();
+        outputs::immediate();
         if !current::may_act() {
             return Err(ExitError::LeaseExpired);
         }
@@ -264,7 +263,7 @@ impl<A: Actor> RawRef<A> {
         }
     }
 
-    /// Casts the message of a method.
+    /// Casts the message of a method at once. The code of a turn goes through [`outputs::cast`].
     #[inline]
     pub(crate) fn cast<M: Method<Actor = A>>(
         &self,
@@ -273,9 +272,6 @@ impl<A: Actor> RawRef<A> {
         let Ok(token) = current::token_for_output() else {
             return Err(CastError::LeaseExpired(message_of(method)));
         };
-        if current::is_pipelined() {
-            return pipeline::hold_cast(self, method);
-        }
         match &self.to {
             To::Local(cell) => self.cast_local(cell, method, enveloped, token),
             To::Remote(remote) => cast_remote(remote, method, token),
@@ -285,9 +281,7 @@ impl<A: Actor> RawRef<A> {
 
     /// Casts a message of the public enum to an actor in this process.
     pub(crate) fn send_message(&self, message: A::Message) -> Result<(), CastError<A::Message>> {
-        sends::note();
         match current::token_for_output() {
-            Ok(_) if current::is_pipelined() => pipeline::hold_message(self, message),
             Ok(token) => self.send_message_as(message, token),
             Err(_) => Err(CastError::LeaseExpired(message)),
         }

@@ -1,6 +1,6 @@
 //! [`Recipient`]: one method of an actor, without the actor's type.
 //!
-//! A recipient builds an ordinary [`Request`] in the sender's task. So leases, pipelined methods
+//! A recipient builds an ordinary [`Request`] in the sender's task. So leases, the gate
 //! and the detection of deadlocks need not know about recipients.
 
 use std::any::Any;

@@ -3,7 +3,7 @@
 
 use std::fmt;
 use std::future::poll_fn;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -16,10 +16,9 @@ use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::Item;
-use crate::actor::durable::pipeline::{self, Flushing};
+use crate::actor::outputs;
 use crate::actor::refs::held_casts::{HeldCasts, RETRY_PAUSE, is_stopping};
-use crate::actor::refs::raw_ref::{RawRef, To, message_of, method_of};
-use crate::actor::turn::sends;
+use crate::actor::refs::raw_ref::{RawRef, To, method_of};
 use crate::header::current;
 use crate::runtime::inline::{self, budget};
 use crate::runtime::log_limiter::LogLimiter;
@@ -99,13 +98,13 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
             return Poll::Ready(false);
         };
         let (to, method, timeout) = request.into_parts();
-        sends::note();
-        self.0 = State::Waiting(if let Some(flushing) = pipeline::flush() {
-            send_after(flushing, to, method, timeout)
-        } else if let Err(error) = to.cast(method) {
-            PooledFuture::new(send_when_room(to, error, cast_now::<M>, timeout))
-        } else {
+        let Err(error) = outputs::cast(to, method) else {
             return Poll::Ready(true);
+        };
+        self.0 = State::Waiting(if outputs::is_gated() {
+            PooledFuture::new(hold_when_room::<M>(to, error, timeout))
+        } else {
+            PooledFuture::new(send_when_room(to, error, cast_now::<M>, timeout))
         });
         Poll::Ready(false)
     }
@@ -142,27 +141,19 @@ impl<M: Method> fmt::Debug for CastWhenRoom<'_, M> {
     }
 }
 
-/// Sends the cast of a pipelined method once its gate is empty, which means that its earlier saves
-/// are confirmed and its earlier outputs are sent (G4).
-#[cold]
-fn send_after<M: Method>(
-    flushing: Flushing,
+/// Gives the gate a cast again that it has refused as full, once the gate is empty (G13).
+async fn hold_when_room<M: Method>(
     to: &RawRef<M::Actor>,
-    method: M,
+    error: CastError<<M::Actor as Actor>::Message>,
     timeout: Duration,
-) -> PooledFuture<'_, CastResult<M::Actor>> {
-    let deadline = Instant::now() + timeout.min(LONGEST);
-    PooledFuture::new(async move {
-        match timeout_at(deadline, flushing).await {
-            Ok(Ok(())) => {}
-            // A save has failed. The gate then drops this cast, like all other casts of the method.
-            Ok(Err(_)) => return to.cast(method),
-            Err(_) => return Err(CastError::Overloaded(message_of(method))),
-        }
-        let request = Request::new(to, method).timeout(deadline - Instant::now());
-        let mut cast = pin!(request.cast_when_room());
-        poll_fn(|cx| current::with_pipelined(false, || cast.as_mut().poll(cx))).await
-    })
+) -> CastResult<M::Actor> {
+    let Some(room) = lacks_room(&error).then(outputs::make_room).flatten() else {
+        return Err(error);
+    };
+    match tokio::time::timeout(timeout.min(LONGEST), room).await {
+        Ok(_) => outputs::cast(to, method_of::<M>(error.into_message())),
+        Err(_) => Err(error),
+    }
 }
 
 /// Sends the message of a failed cast again, if the cast failed only for lack of room. A redirected

@@ -89,6 +89,24 @@ pub enum CallError {
     /// An actor called itself in its own turn, which could only end in a timeout. Not sent.
     #[error("an actor called itself")]
     SelfCall,
+    /// A method with `&mut self` of an autosaved actor has called a method with `&mut self` of an
+    /// autosaved actor. The change of the called actor would outlast an undo of the caller's turn.
+    /// Not sent.
+    ///
+    /// Any call gets this error if the turn has cast such a method to the called actor before,
+    /// because the call must not overtake that cast.
+    #[error(
+        "`{actor}::{method}` was not called, because this turn may still be undone, while the call, \
+         or a cast before it, would change that actor for good; send it durably with \
+         `cx.send(..).stage()`, or call it with `once`, or after `cx.save(&self.field).await`; if \
+         the method only reads, give it `&self`"
+    )]
+    UnsavedTurn {
+        /// The called actor's name between nodes.
+        actor: &'static str,
+        /// The called method.
+        method: &'static str,
+    },
     /// The handler dropped the reply port without a reply. Handled.
     #[error("the handler dropped the reply port without a reply")]
     NoReply,
@@ -128,10 +146,7 @@ pub enum CallError {
     Unencodable(Arc<str>),
     /// A call with this [key](crate::Request::once) was handled before, and its reply was not
     /// saved. The method has not run again.
-    #[error(
-        "the request was handled before, and its reply was not saved, or has another type; an \
-         `#[autosaved]` field or `save_with_reply` saves it"
-    )]
+    #[error("the request was handled before, and its reply was not saved, or has another type")]
     AlreadyHandled,
     /// An earlier call with this idempotency key had another method or other arguments. Not
     /// handled.
@@ -161,13 +176,12 @@ pub enum CallError {
          `reminder_store`"
     )]
     NoStore,
-    /// The method has run, but its write has failed, or one of its changes could not be saved. This
-    /// can happen to any method of an autosaved actor, to a `#[pipelined]` method, and to a call
-    /// with an idempotency key. The actor continues from its last saved state. Repeating the call
-    /// with the same idempotency key is safe.
+    /// The method has run, but its write has failed, or one of its changes could not be saved. The
+    /// actor continues from its last saved state. Repeating the call with the same idempotency key
+    /// is safe.
     ///
-    /// An autosaved or pipelined method also gets this error from a call that it makes after a
-    /// write of its own actor has failed. That call was not sent.
+    /// A method also gets this error from a call that it makes after a write of its own actor has
+    /// failed. That call was not sent.
     #[error("{}{}", .0, repeat_advice(.0))]
     NotSaved(SaveError),
     /// The node of a singleton, a keyed actor or a child has more calls than it can answer in time,
@@ -192,6 +206,7 @@ impl CallError {
             | Self::UnknownMessage { .. }
             | Self::SchemaMismatch { .. }
             | Self::SelfCall
+            | Self::UnsavedTurn { .. }
             | Self::TooLong { .. }
             | Self::KeyReused
             | Self::KeyTooLong
@@ -249,7 +264,7 @@ impl CallError {
             | Self::TooOld
             | Self::TooManyKeys
             | Self::NoStore => "request_key",
-            Self::NotSaved(_) => "not_saved",
+            Self::NotSaved(_) | Self::UnsavedTurn { .. } => "not_saved",
             Self::Busy => "busy",
             Self::Denied(_) => "denied",
         }

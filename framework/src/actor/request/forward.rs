@@ -18,10 +18,9 @@ use super::delayed::lane::LanePlace;
 use super::queued::Queued;
 use super::{CallError, Failure, Method, Request, call};
 use crate::actor::Actor;
-use crate::actor::durable::pipeline;
+use crate::actor::outputs::{self, Permission};
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::request::reply::{Port, ReplyPort};
-use crate::actor::turn::sends;
 use crate::header::{current, panics};
 use crate::runtime::erased::{BoxFuture, erased};
 use crate::runtime::log_limiter::log_limited;
@@ -72,23 +71,33 @@ impl<M: Method> Request<'_, M> {
     ///     }
     /// }
     /// ```
-    pub fn forward(self, mut reply: ReplyPort<M::Reply>) {
+    pub fn forward(self, reply: ReplyPort<M::Reply>) {
         let Some(deadline) = Port::deadline(&reply) else {
             if let Err(error) = self.cast() {
                 failed(<M::Actor as Actor>::NAME, M::NAME, &error);
             }
             return;
         };
-        sends::note();
+        let to = self.to;
+        let prepare = |permission| self.into_forwarded(reply, deadline, permission);
+        outputs::forward::<M, _>(to, prepare, Sending::send);
+    }
+
+    fn into_forwarded(
+        self,
+        mut reply: ReplyPort<M::Reply>,
+        deadline: Instant,
+        permission: Permission,
+    ) -> Sending {
         let to = self
             .to
             .pinned_for_caller()
             .unwrap_or_else(|| self.to.clone());
-        let (method, permission) = (self.method, pipeline::permission_for_message());
+        let method = self.method;
         let progress = Arc::new(Progress::default());
         let shared = Arc::clone(&progress);
         let call = async move {
-            if let Err(error) = permission.await {
+            if let Err(error) = permission.wait().await {
                 return reply.answer_failure(Failure::Lost(error));
             }
             let timeout = deadline.saturating_duration_since(Instant::now());
@@ -106,7 +115,7 @@ impl<M: Method> Request<'_, M> {
                 Err(error) => failed(<M::Actor as Actor>::NAME, M::NAME, &error),
             }
         };
-        Sending::new(erased(call), progress).begin(self.to);
+        Sending::new(erased(call), progress)
     }
 }
 
@@ -137,15 +146,6 @@ impl Sending {
             call: Some(call),
             progress,
             runtime: Handle::current(),
-        }
-    }
-
-    fn begin<A: Actor>(self, to: &RawRef<A>) {
-        if current::is_pipelined() {
-            let released = to.clone();
-            pipeline::hold_as_cast(to, erased(async move { self.send(&released) }));
-        } else {
-            self.send(to);
         }
     }
 

@@ -6,7 +6,7 @@ use std::fmt;
 #[cfg(feature = "axum")]
 use std::hash::{BuildHasher as _, RandomState};
 
-use crate::actor::durable::ReadError;
+use crate::durable::ReadError;
 use crate::runtime::private_text::PrivateText;
 use crate::storage::SaveError;
 use crate::upgrade::{is_busy_text, quotes_panic};
@@ -42,7 +42,7 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// | [`CallError::TooLong`], [`SaveError::TooLarge`] | 413 |
 /// | [`CallError::KeyReused`] | 422 |
 /// | [`CallError::TooManyKeys`] | 429 |
-/// | a panic, [`ReadError::Unreadable`] | 500 |
+/// | a panic, [`ReadError::Unreadable`], [`CallError::UnsavedTurn`] | 500 |
 /// | [`CallError::Busy`] | 503, with `Retry-After: 1` |
 /// | any other | 503 |
 ///
@@ -53,6 +53,7 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// [`CallError::TooLong`]: crate::CallError::TooLong
 /// [`CallError::TooManyKeys`]: crate::CallError::TooManyKeys
 /// [`CallError::TooOld`]: crate::CallError::TooOld
+/// [`CallError::UnsavedTurn`]: crate::CallError::UnsavedTurn
 /// [`InvalidPosition`]: crate::streams::InvalidPosition
 /// [`SubscriptionError::Pruned`]: crate::streams::SubscriptionError::Pruned
 /// [`SubscriptionError::Refused`]: crate::streams::SubscriptionError::Refused

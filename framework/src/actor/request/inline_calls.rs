@@ -13,6 +13,7 @@ use std::task::{Context, Poll, Waker};
 
 use tracing::Span;
 
+use super::reply::Answerer;
 use super::{CallError, Method};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
@@ -87,6 +88,12 @@ impl<'a, A: Actor> InlineCall<'a, A> {
             && cell.header.signals.signal().is_none()
             && (incarnation == 0 || incarnation == cell.header.incarnation());
         may_run.then_some(call)
+    }
+
+    /// Returns whether the actor has a store, so that a reply may have to wait for a write.
+    #[inline]
+    pub(super) fn has_store(&mut self) -> bool {
+        self.slice().state.get().cx.has_store()
     }
 
     /// Runs a method that is not async.
@@ -236,7 +243,7 @@ fn run<M: Method>(
 fn run_until_wait<A: Actor>(
     cell: &ActorCell<A>,
     TimeSlice { mut state, notes }: TimeSlice<'_, A>,
-    envelope: A::Envelope,
+    mut envelope: A::Envelope,
     token: FencingToken,
     waker: &Waker,
 ) -> Poll<()> {
@@ -244,9 +251,16 @@ fn run_until_wait<A: Actor>(
     let cx = &mut state.get().cx;
     cx.set_caller(token);
     let sample = cx.sampler.begin::<A>();
+    let is_transaction = cx.is_transaction(&envelope);
+    if is_transaction {
+        A::port(&mut envelope).bind(&Answerer(cell.header_ref(), cx.gate()));
+    }
     let _in_span = notes.span.as_deref().map(Span::enter);
     let poll = || {
-        let polled = if A::is_async(&envelope) {
+        let polled = if is_transaction {
+            let handler = state.begin_handler(|actor, cx| cx.transaction(actor, envelope, None));
+            handler.poll(&mut Context::from_waker(waker))
+        } else if A::is_async(&envelope) {
             let handler = state.begin_handler(|actor, cx| actor.handle(envelope, cx).0);
             handler.poll(&mut Context::from_waker(waker))
         } else {

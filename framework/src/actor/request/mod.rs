@@ -47,11 +47,11 @@ pub(crate) use self::error::Refusal;
 pub use self::error::{CallError, CastError};
 pub(crate) use self::failure::{Failure, with_refusal};
 pub use self::handler_error::HandlerError;
-pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire, OlderArguments};
+pub use self::method::{ActorWire, IncomingMethod, Method, MethodKind, MethodWire, OlderArguments};
 pub(crate) use self::method::{Interface, stored_name};
 use crate::actor::Actor;
+use crate::actor::outputs;
 use crate::actor::refs::raw_ref::RawRef;
-use crate::actor::turn::sends;
 
 /// The timeout of a call that sets none (OTP: `gen_server:call`).
 pub const DEFAULT_CALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -118,9 +118,8 @@ impl<'a, M: Method> Request<'a, M> {
     /// A cast that finds no room is also logged as a warning (target `quorate::cast`), because it
     /// is easy to ignore this result.
     pub fn cast(self) -> Result<(), CastError<<M::Actor as Actor>::Message>> {
-        sends::note();
-        self.to.cast(self.method).inspect_err(|error| {
-            sends::take_back();
+        outputs::cast(self.to, self.method).inspect_err(|error| {
+            outputs::take_back();
             cast::log_if_full(error, <M::Actor as Actor>::NAME, Some(M::NAME));
         })
     }
@@ -134,6 +133,9 @@ impl<'a, M: Method> Request<'a, M> {
     ///
     /// Another node [accepts a burst](crate::remote#full-mailboxes) before it makes a sender wait.
     /// Use calls if the sender must not run ahead of the actor.
+    ///
+    /// In a turn that saves, the cast waits for the turn's write like any other, and only then for
+    /// room. A turn that may have changes to save gets `Overloaded` after 16,384 casts or more.
     ///
     /// # Errors
     /// Those of `cast`. [`CastError::Full`] and [`CastError::Overloaded`] mean that there was no
@@ -151,9 +153,9 @@ impl<'a, M: Method> Request<'a, M> {
         CastWhenRoom::new(self)
     }
 
-    /// Casts the message after a delay. The cast is lost if the sending actor ends first, also when
-    /// it ends because it is idle. A reminder from [`cx.remind`](crate::Context::remind) survives
-    /// such an end.
+    /// Casts the message after a delay. The sending actor does not end as idle until then. But the
+    /// cast is only a timer in memory, and is lost if the actor ends for another reason, such as a
+    /// move or an eviction. A reminder from [`cx.remind`](crate::Context::remind) survives any end.
     ///
     /// The delay is rounded up to milliseconds. The delayed casts of one sender to one actor arrive
     /// in the order in which they are due, and those with equal delays in the order of their calls.
@@ -169,7 +171,6 @@ impl<'a, M: Method> Request<'a, M> {
     /// # Panics
     /// Outside of a tokio runtime, or on one without timers.
     pub fn after(self, delay: Duration) -> Delayed {
-        sends::note();
         delayed::cast_after(self.to, self.method, delay)
     }
 

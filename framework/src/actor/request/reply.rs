@@ -9,11 +9,10 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::actor::durable::pipeline::{GatedOutput, HeldKind, Pipeline};
+use crate::actor::outputs::{self, Pipeline, Release};
 use crate::actor::request::guard::GuardedPeer;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::turn::sends;
 use crate::header::open_work::OpenWork;
 use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
@@ -71,7 +70,7 @@ struct PortGate<T> {
     pipeline: Arc<Pipeline>,
     /// Wraps a reply for the gate. This is a pointer because the wrapping needs `T: Send`, a bound
     /// that [`ReplyPort::send`] lacks.
-    output: fn(PortExt<T>, T) -> GatedOutput,
+    output: fn(PortExt<T>, T) -> Release,
     /// Whether the reply is an `Err` that the method has returned.
     is_returned_error: bool,
 }
@@ -113,7 +112,7 @@ impl<T> ReplyPort<T> {
     /// actor has expired, the caller gets [`CallError::LeaseExpired`] instead.
     #[inline(always)]
     pub fn send(self, reply: T) {
-        sends::note();
+        outputs::reply();
         self.send_own(reply);
     }
 
@@ -259,12 +258,11 @@ impl<T> PortExt<T> {
             if let Some(work) = &mut self.answerer {
                 work.close();
             }
-            let kind = if is_error || gate.is_returned_error {
-                HeldKind::ReturnedError
-            } else {
-                HeldKind::Outcome
-            };
-            return gate.pipeline.withhold((gate.output)(self, reply), kind);
+            let (release, is_error) = (
+                (gate.output)(self, reply),
+                is_error || gate.is_returned_error,
+            );
+            return outputs::hold_reply(&gate.pipeline, release, is_error);
         }
         let Self {
             caller, answerer, ..
@@ -290,11 +288,11 @@ impl<T> PortExt<T> {
 }
 
 impl<T: Send + 'static> PortExt<T> {
-    fn into_output(self, reply: T) -> GatedOutput {
-        GatedOutput::Answer(Box::new(|released| match released {
+    fn into_output(self, reply: T) -> Release {
+        Box::new(|released| match released {
             Ok(()) => self.send(reply),
             Err(error) => self.caller.fail(Failure::Lost(error)),
-        }))
+        })
     }
 }
 

@@ -17,11 +17,12 @@ use super::watch::StartWatch;
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::context::Context;
-use crate::actor::durable::{self, StateView, Stateful};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::names::Name;
 use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::system::System;
+use crate::durable::field::Stateful;
+use crate::durable::view::StateView;
 use crate::header::Header;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
@@ -138,22 +139,6 @@ impl<A: Actor> ChildSpec<A> {
         Self::with_start(StartFn::Async(Arc::new(start)))
     }
 
-    /// As `with_context_async`, for an actor that saves a part of its state.
-    #[doc(hidden)]
-    pub fn with_saved_state<S, F>(start: F) -> Self
-    where
-        S: Storable,
-        A: Stateful<S>,
-        F: for<'c> Fn(&'c mut Context<A>, Option<S>) -> StartFuture<'c, A> + Send + Sync + 'static,
-    {
-        Self::with_start(StartFn::saved(move |cx, saved| {
-            match durable::decode::<A, S>(cx.system(), saved) {
-                Ok(saved) => start(cx, saved),
-                Err(reason) => Box::pin(std::future::ready(Err(reason))),
-            }
-        }))
-    }
-
     /// Sets the store of the actor's saved state. A singleton of `quorate-regions` needs no store,
     /// because the regions keep its state.
     pub fn store<S: Storable>(self, store: impl StateStore) -> Self
@@ -242,12 +227,9 @@ impl<A: Actor> ChildSpec<A> {
     }
 
     #[inline]
-    fn with_start(mut start: StartFn<A>) -> Self {
-        if const { A::SAVED_FIELD.is_some() } {
-            start = start.loading_field();
-        }
+    pub(crate) fn with_start(mut start: StartFn<A>) -> Self {
         if A::IS_AUTOSAVED {
-            start = start.autosaving();
+            start = start.needing_store();
         }
         Self {
             start,

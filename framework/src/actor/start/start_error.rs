@@ -88,8 +88,8 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// Returns the error for a pipelined method that wants to start an actor, but whose earlier
-    /// saves have failed (G4).
+    /// Returns the error for a turn that wants to start an actor after an earlier write of its own
+    /// actor has failed (G4).
     #[cold]
     pub(crate) fn not_saved(error: impl fmt::Display) -> Self {
         Self::Failed(ExitReason::error(format_args!(

@@ -4,18 +4,15 @@ use std::sync::Arc;
 
 use super::spec::{Start, StartFuture};
 use crate::actor::Actor;
-use crate::actor::any_actor::ReadMessage;
 use crate::actor::context::Context;
-use crate::actor::durable::pipeline::GateWriter;
-use crate::actor::durable::reminders::attempts;
-use crate::actor::turn::FieldForm;
+use crate::durable::autosave::Loader;
 use crate::header::exit::ExitReason;
-use crate::storage::{SavedMessage, StateStore, StoredState};
+use crate::storage::{StateStore, StoredState};
 
 pub(crate) type SyncFn<A> = dyn Fn(&mut Context<A>) -> Result<Start<A>, ExitReason> + Send + Sync;
 type AsyncFn<A> = dyn for<'c> Fn(&'c mut Context<A>) -> StartFuture<'c, A> + Send + Sync;
 
-type SavedFn<A> =
+pub(crate) type SavedFn<A> =
     dyn for<'c> Fn(&'c mut Context<A>, Option<StoredState>) -> StartFuture<'c, A> + Send + Sync;
 
 /// The start function of a spec. Cheap to clone.
@@ -24,50 +21,6 @@ pub(crate) enum StartFn<A: Actor> {
     Async(Arc<AsyncFn<A>>),
     /// The start of an actor that saves its state or has reminders, and its store.
     Saved(Arc<SavedFn<A>>, Option<Arc<Loader<A>>>),
-}
-
-/// A store, with a pointer to the code that loads from it. Because of the pointer, that code is
-/// compiled only for actor types that get a store.
-pub(crate) struct Loader<A: Actor> {
-    pub(crate) store: Arc<dyn StateStore>,
-    run: for<'c> fn(&'c Self, &'c SavedFn<A>, &'c mut Context<A>) -> StartFuture<'c, A>,
-}
-
-impl<A: Actor> Loader<A> {
-    fn run<'c>(&'c self, start: &'c SavedFn<A>, cx: &'c mut Context<A>) -> StartFuture<'c, A> {
-        let store = &self.store;
-        Box::pin(async move {
-            let reader = const { &(SavedMessage::read::<A> as ReadMessage<A>) };
-            let durable = cx.durable_in(store, reader);
-            let saved = durable.begin_start(const { FieldForm::of::<A>() }).await?;
-            cx.reset_alarm();
-            start_writer(cx, store);
-            let started = if attempts::is_woken_at_risk(cx.durable_ref()) {
-                Box::pin(attempts::count_and_start(cx, |cx| start(cx, saved))).await
-            } else {
-                start(cx, saved).await
-            };
-            if let Some(durable) = cx.durable() {
-                durable.is_starting = false;
-            }
-            started
-        })
-    }
-}
-
-pub(crate) fn start_writer<A: Actor>(cx: &mut Context<A>, store: &Arc<dyn StateStore>) {
-    if A::HAS_PIPELINED {
-        let (header, cell) = (cx.cell().header_ref(), Arc::clone(&cx.cell().arc()));
-        let writer = GateWriter::start(
-            header,
-            Arc::clone(store),
-            Box::new(move || cell.notify()),
-            A::IS_AUTOSAVED,
-        );
-        if let Some(durable) = cx.durable() {
-            durable.replace_writer(Some(writer));
-        }
-    }
 }
 
 impl<A: Actor> StartFn<A> {
@@ -86,13 +39,20 @@ impl<A: Actor> StartFn<A> {
     /// Returns a start function that first loads from this store. An actor without a saved state
     /// keeps only its reminders there.
     pub(crate) fn with_store(self, store: Arc<dyn StateStore>) -> Self {
-        let start: Arc<SavedFn<A>> = match self {
+        Self::Saved(self.into_saved(), Some(Arc::new(Loader::new(store))))
+    }
+
+    /// Returns a start function that fails until it gets a store.
+    pub(crate) fn needing_store(self) -> Self {
+        Self::Saved(self.into_saved(), None)
+    }
+
+    fn into_saved(self) -> Arc<SavedFn<A>> {
+        match self {
             Self::Sync(start) => Arc::new(move |cx, _| Box::pin(std::future::ready(start(cx)))),
             Self::Async(start) => Arc::new(move |cx, _| start(cx)),
             Self::Saved(start, _) => start,
-        };
-        let run = Loader::run;
-        Self::Saved(start, Some(Arc::new(Loader { store, run })))
+        }
     }
 
     /// Returns the start that calls `hook` once the actor is made.

@@ -33,7 +33,7 @@ struct Streams {
 
 /// A channel of any type.
 pub(super) trait OpenStream: Send + Sync {
-    /// Ends the stream with this error. Items that still wait for the saves of a pipelined method
+    /// Ends the stream with this error. Items that still wait for the write of their turn
     /// are dropped, with all items after them.
     fn cut(&self, error: StreamError);
 }

@@ -2,7 +2,7 @@
 //! Pure code.
 //!
 //! The items and the end are numbered consecutively, and each number is a *place*. A place is
-//! *held* if a pipelined method has filled it and that method's saves are not confirmed yet. The
+//! *held* if a turn has filled it and that turn's write is not confirmed yet. The
 //! reader stops before the first held place.
 
 use std::collections::VecDeque;
@@ -43,6 +43,11 @@ impl<T> ItemQueue<T> {
 
     pub(super) fn is_full(&self) -> bool {
         self.len() >= self.capacity
+    }
+
+    /// Returns whether the reader cannot make room, because the first item is held.
+    pub(super) fn is_full_of_held(&self) -> bool {
+        self.is_full() && !self.has_ended() && self.lent == 0 && self.ready() == 0
     }
 
     pub(super) fn has_ended(&self) -> bool {

@@ -1,5 +1,6 @@
 //! [`StreamSender`]: the sending end of a stream, to which an actor adds items.
 
+use std::convert::Infallible;
 use std::fmt;
 use std::sync::Arc;
 
@@ -7,10 +8,9 @@ use tokio::task::coop::consume_budget;
 
 use super::queue::ItemQueue;
 use super::{Channel, StreamError, StreamSendError};
-use crate::actor::durable::pipeline::{self, GatedOutput, HeldKind, Pipeline};
+use crate::actor::outputs::{self, Release};
 use crate::actor::request::CallError;
 use crate::actor::request::reply::why_dropped;
-use crate::actor::turn::sends;
 use crate::header::exit::ExitReason;
 
 /// The sending end of a [`ReplyStream`](crate::streams::ReplyStream), from
@@ -19,8 +19,8 @@ use crate::header::exit::ExitReason;
 /// Only [`finish`](Self::finish) tells the reader that the stream is complete. After a drop, the
 /// reader gets the items so far and then an error.
 ///
-/// The items of a `#[pipelined]` method leave when its saves are confirmed, and take up room in
-/// the stream until then.
+/// The items that a turn sends leave when its write is confirmed, and take up room in the stream
+/// until then.
 pub struct StreamSender<T>(pub(super) Arc<Channel<T>>);
 
 impl<T: Send + 'static> StreamSender<T> {
@@ -29,22 +29,20 @@ impl<T: Send + 'static> StreamSender<T> {
     /// # Errors
     /// The item was not sent, see [`StreamSendError`].
     pub fn try_send(&self, item: T) -> Result<(), StreamSendError<T>> {
-        sends::note();
-        if let Err(expired) = self.0.producer.check_lease() {
-            self.fail(expired);
-        }
-        let gate = pipeline::running();
-        let place = self.0.change(|queue| queue.push(item, gate.is_some()))?;
-        if let Some(gate) = gate {
-            self.release_by(&gate, place);
-        }
-        Ok(())
+        outputs::stream_item(|is_held| {
+            if let Err(expired) = self.0.producer.check_lease() {
+                self.fail(expired);
+            }
+            let place = self.0.change(|queue| queue.push(item, is_held))?;
+            Ok(is_held.then(|| self.release(place)))
+        })
     }
 
     /// Sends an item, and waits while the stream is full.
     ///
     /// # Errors
-    /// [`StreamSendError::Closed`]. The item was not sent.
+    /// [`StreamSendError::Closed`], or [`StreamSendError::Full`] if the stream is full of the items
+    /// of this turn, and the turn may have changes to save. The item was not sent.
     ///
     /// # Cancel safety
     /// When this is dropped while it waits, the item was not sent.
@@ -55,12 +53,19 @@ impl<T: Send + 'static> StreamSender<T> {
                 Err(StreamSendError::Full(item)) => item,
                 sent => return sent,
             };
-            // The stream may be full of this pipelined method's own items, which the reader gets
-            // only after the method's end. Flush them, or the wait for room would never end (G4).
-            if let Some(flushing) = pipeline::flush()
-                && flushing.await.is_err()
-            {
-                self.fail(StreamError::Abandoned);
+            if outputs::is_gated() {
+                // Items that wait for a write make no room, so the wait would never end.
+                let own = outputs::make_room();
+                let is_released = own.is_some();
+                let saved = match own {
+                    Some(flushing) => flushing.await,
+                    None => outputs::earlier_writes().await,
+                };
+                if saved.is_err() {
+                    self.fail(StreamError::Abandoned);
+                } else if !is_released && self.0.inspect(ItemQueue::is_full_of_held) {
+                    return Err(StreamSendError::Full(item));
+                }
             }
             self.0.room().await;
         }
@@ -98,16 +103,16 @@ impl<T: Send + 'static> StreamSender<T> {
 
     /// Ends the stream as complete. The reader gets all items, and then `None`.
     pub fn finish(self) {
-        sends::note();
-        let (gate, end) = (pipeline::running(), self.0.producer.check_lease());
-        let place = self.0.change(|queue| queue.end(end, gate.is_some()));
-        if let Some((gate, place)) = gate.zip(place) {
-            self.release_by(&gate, place);
-        }
+        let Ok(()) = outputs::stream_item::<Infallible>(|is_held| {
+            let end = self.0.producer.check_lease();
+            let place = self.0.change(|queue| queue.end(end, is_held));
+            Ok(place.filter(|_| is_held).map(|it| self.release(it)))
+        });
     }
 
+    /// Returns the function that lets the reader have a held place, or cuts the stream there.
     #[cold]
-    fn release_by(&self, gate: &Pipeline, place: u64) {
+    fn release(&self, place: u64) -> Release {
         let channel = Arc::clone(&self.0);
         let release = move |saved: Result<(), CallError>| match channel
             .producer
@@ -117,7 +122,7 @@ impl<T: Send + 'static> StreamSender<T> {
             Ok(()) => channel.change(|queue| queue.release(place)),
             Err(error) => drop(channel.change(|queue| queue.cut(place, error))),
         };
-        gate.withhold(GatedOutput::Answer(Box::new(release)), HeldKind::Message);
+        Box::new(release)
     }
 }
 

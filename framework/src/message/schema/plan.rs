@@ -98,8 +98,8 @@ impl Conversion {
 
     /// Like [`between`](Self::between), but for stored data, where narrowing an integer is an error
     /// (rule E12). The newer version may have converted the data from the narrow type by the user's
-    /// own code, as with `#[saved(from = Old)]`. If an older version could narrow the data and save
-    /// it after a rollback, the next upgrade would run that code a second time.
+    /// own code, as with `#[autosaved(from = Old)]`. If an older version could narrow the data and
+    /// save it after a rollback, the next upgrade would run that code a second time.
     pub(crate) fn of_stored(writer: &Layout, reader: &Layout) -> Result<Self, Mismatch> {
         let plan = Self::between(writer, reader)?;
         let refusal = plan.narrowed.first().map(|it| Mismatch::narrowed(it));

@@ -8,11 +8,11 @@ use std::time::Instant;
 
 use super::super::frame::RequestHead;
 use super::{KeyAnswer, KeyReply, KeyRequest, Opening};
-use crate::actor::durable::once::DURABLE_ID;
 use crate::actor::request::guard::{AccessKind, GuardedPeer};
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{Failure, Refusal};
 use crate::actor::system::System;
+use crate::durable::once::DURABLE_ID;
 use crate::header::exit::ExitReason;
 use crate::lease::fencing::FencingToken;
 use crate::message::{Body, Message, decode_reply, encode, shape};

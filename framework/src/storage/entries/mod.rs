@@ -78,7 +78,7 @@ pub(crate) struct UnwrittenRecord {
 /// spaces. `None` if the actor has no entries.
 pub(crate) struct UnconfirmedSave(Option<(Arc<ActorEntries>, u64, Spaces)>);
 
-/// Takes the saves of a pipelined method in place of the store, and writes them later.
+/// Takes the saves of an actor's turns in place of the store, and writes them later.
 pub(crate) trait SaveGate: Send + Sync {
     /// Queues a save. `bytes_max` is the size of the largest record that the store accepts.
     fn save(&self, record: UnwrittenRecord, bytes_max: usize) -> Result<(), SaveError>;

@@ -17,7 +17,7 @@ use crate::storage::{RowKey, RowStore, SaveError, SaveGate, SpaceId, Storing};
 
 /// The size of the tail above which a save that adds a value waits.
 const TAIL_BYTES_MAX: usize = 512 << 10;
-/// The limit on the memory for entry versions that later saves have replaced. Above it, a pipelined
+/// The limit on the memory for entry versions that later saves have replaced. Above it, a
 /// save waits until the earlier saves are confirmed, which frees those versions.
 const REPLACED_BYTES_MAX: usize = 4 << 20;
 /// The longest wait of a save for room.
@@ -126,7 +126,7 @@ impl ActorEntries {
         if !lacks_room() && self.known.lock().tail.replaced_bytes() <= REPLACED_BYTES_MAX {
             return Ok(());
         }
-        // Only confirmed changes are written back, and the earlier saves of a pipelined method may
+        // Only confirmed changes are written back, and the saves of earlier turns may
         // still wait in the gate. They must be written first, or the tail could not shrink.
         if let Some(gate) = gate {
             Arc::clone(gate).flush().await?;

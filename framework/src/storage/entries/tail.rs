@@ -8,7 +8,7 @@
 //! changes   (key:bytes 0 | key:bytes 1 value:bytes)*
 //! ```
 //! These bytes are stored for ever. An entry keeps one version for each unconfirmed save, so that
-//! a pipelined save need not copy the tail: its record is encoded only if it is written.
+//! a save need not copy the tail: its record is encoded only if it is written.
 
 use std::collections::BTreeMap;
 

@@ -27,8 +27,8 @@
 //! retries          lets an operator make paused couriers retry at once
 //! ```
 //! The rules D1 to D12 are in `docs/internals/durable-sends.md`. The receiver decides in
-//! [`receipts`](super::receipts), and `actor/durable/once/` carries the attempts. The rules F1 to
-//! F14 are in `docs/internals/effects.md`, and `actor/durable/effects/` runs the functions.
+//! [`receipts`](super::receipts), and `durable/once/` carries the attempts. The rules F1 to
+//! F14 are in `docs/internals/effects.md`, and `durable/effects/` runs the functions.
 
 mod answers;
 mod attempt;

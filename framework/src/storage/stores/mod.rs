@@ -45,7 +45,7 @@ pub trait StateStore: Send + Sync + 'static {
     /// state or a later one. After an error it may return this one or the one before.
     fn save(&self, state: Option<StoredState>) -> Storing<()>;
 
-    /// Begins a save of a `#[pipelined]` method. The actor begins its next save when the outer
+    /// Begins a save. The actor begins its next save when the outer
     /// future has completed, and the inner future has the result. The default completes only after
     /// [`save`](Self::save), so that the store gets one save at a time.
     ///
@@ -62,8 +62,8 @@ pub trait StateStore: Send + Sync + 'static {
         })
     }
 
-    /// Returns the size of the largest state that the store takes. A `#[pipelined]` method that
-    /// saves more gets [`SaveError::TooLarge`] at once, and no other call fails for it.
+    /// Returns the size of the largest state that the store takes. A turn that saves more is
+    /// undone with [`SaveError::TooLarge`], and no other call fails for it.
     fn bytes_max(&self) -> usize {
         usize::MAX
     }

@@ -1,7 +1,7 @@
 //! Compares the key types of two versions of a table. Stored keys are never converted, so a key
 //! type may change only to a type that stores the same keys in the same form.
 
-use crate::actor::durable::Table;
+use crate::durable::Table;
 use crate::message::schema::{Layout, Schema};
 use crate::storage::TableKey;
 

@@ -14,7 +14,7 @@ use std::path::Path;
 
 use self::verdict::PresentType;
 use crate::actor::Actor;
-use crate::actor::durable::{Effect, Table};
+use crate::durable::{Effect, Table};
 use crate::message::schema::{Schema, SchemaFile, SchemaLine, Subject};
 use crate::message::{Message, Storable};
 use crate::storage::{StoredTypes, TableKey};

@@ -93,7 +93,7 @@ impl PresentType {
         }
     }
 
-    /// Reports a `from` conversion, as in `#[saved(from = Old)]`, that would never run, or that
+    /// Reports a `from` conversion, as in `#[autosaved(from = Old)]`, that would never run, or that
     /// could run twice on the same data.
     pub(super) fn check_from(&self, lines: &[SchemaLine], report: &mut SchemaReport) {
         let StoredTypes {

@@ -5,6 +5,7 @@ use proc_macro2::TokenStream;
 use quote::{quote, quote_spanned};
 use syn::ext::IdentExt;
 
+use super::super::early_exit;
 use super::super::model::{Actor, Hook, Message, ParamKind};
 use super::checks::context_argument;
 use super::generics::{applied, declared, envelope_type, marker_arm};
@@ -40,9 +41,9 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         .map(|message| message.ident.unraw().to_string());
     let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::__private::ActorPolicy>);
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
-    let (pipelined, renamed) = (pipelined(actor), renamed(actor));
+    let (kinds, renamed) = (kinds(actor), renamed(actor));
     let error_formats = error_formats(actor);
-    let state = super::start::state_constants(actor);
+    let state = super::start::state_constant(actor);
     let where_send = where_send(actor);
     let (generics, _) = declared(actor);
     let addressable = (!actor.options.local)
@@ -62,7 +63,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             #state
             #error_formats
             #renamed
-            #pipelined
+            #kinds
             #dispatch
             #conversions
             #hooks
@@ -141,7 +142,7 @@ fn error_formats(actor: &Actor) -> Option<TokenStream> {
 }
 
 /// Generates the function that finds the `Err` in a reply of the method.
-pub(super) fn error_finder(message: &Message) -> TokenStream {
+fn error_finder(message: &Message) -> TokenStream {
     let reply = message.reply();
     if types::is_plain(reply) {
         return quote!(::quorate::__private::no_error);
@@ -165,33 +166,26 @@ fn renamed(actor: &Actor) -> Option<TokenStream> {
         .then(|| quote!(const RENAMED: &'static [(&'static str, &'static str)] = &[#(#pairs),*];))
 }
 
-/// Generates `is_pipelined`, if any method has `#[pipelined]`.
-fn pipelined(actor: &Actor) -> Option<TokenStream> {
+/// Generates `kind`.
+fn kinds(actor: &Actor) -> TokenStream {
     let envelope = envelope_ident(actor);
     let (envelope_type, marker) = (envelope_type(actor), marker_arm(actor));
-    let is_marked = |message: &Message| !message.attributes(&["pipelined"]).is_empty();
     let arms = actor.messages.iter().map(|message| {
-        let (cfgs, variant, is_marked) = (cfgs(message), &message.variant, is_marked(message));
-        quote!(#cfgs #envelope::#variant { .. } => #is_marked,)
+        let (cfgs, variant, kind) = (cfgs(message), &message.variant, kind(message));
+        quote!(#cfgs #envelope::#variant { .. } => #kind,)
     });
-    actor.messages.iter().any(is_marked).then(|| {
-        quote! {
-            const HAS_PIPELINED: bool = {
-                ::core::assert!(
-                    !<Self as ::quorate::Actor>::IS_AUTOSAVED,
-                    "each method of an actor with an `#[autosaved]` field is pipelined: remove `#[pipelined]`",
-                );
-                true
-            };
-
-            fn is_pipelined(__envelope: &#envelope_type) -> bool {
-                match *__envelope {
-                    #(#arms)*
-                    #marker
-                }
-            }
+    quote! {
+        #[inline]
+        fn kind(__envelope: &#envelope_type) -> ::quorate::__private::MethodKind {
+            match *__envelope { #(#arms)* #marker }
         }
-    })
+    }
+}
+
+/// Generates the `MethodKind` of a method.
+pub(super) fn kind(message: &Message) -> TokenStream {
+    let (is_mut, may_stage) = (message.is_mut(), message.may_stage());
+    quote!(::quorate::__private::MethodKind { is_mut: #is_mut, may_stage: #may_stage })
 }
 
 pub(super) fn is_async(message: &Message) -> bool {
@@ -201,7 +195,7 @@ pub(super) fn is_async(message: &Message) -> bool {
 /// Generates the arm that calls the user's method and answers the port.
 fn dispatch_arm(actor: &Actor, message: &Message) -> TokenStream {
     let (cfgs, envelope) = (cfgs(message), envelope_ident(actor));
-    let (variant, is_mut) = (&message.variant, message.is_mut());
+    let variant = &message.variant;
     let pattern = tuple(actor, &values(message));
     let wait = message.input.sig.asyncness.map(|_| quote!(.await));
     let (call, find_error) = (call(actor, message, &quote!(self)), error_finder(message));
@@ -209,12 +203,15 @@ fn dispatch_arm(actor: &Actor, message: &Message) -> TokenStream {
         quote! {
             let __port = ::quorate::__private::watch_port(__port, __cx, #find_error);
             #call #wait;
-            ::quorate::__private::end_port_method(self, __cx, #is_mut);
+            ::quorate::__private::end_port_method(__cx);
         }
     } else {
+        let is_guarded = early_exit::guarded_body(&message.input).is_some();
+        let report = is_guarded.then(|| quote!(::quorate::__private::EarlyExit::report(__cx);));
         quote! {
             let __reply = #call #wait;
-            __port.__finish(self, __cx, #is_mut, __reply, #find_error);
+            #report
+            __port.__finish(__cx, __reply, #find_error);
         }
     };
     let answer = if is_async(message) {
@@ -379,5 +376,8 @@ fn hook_call(actor: &Actor, hook: &Hook) -> TokenStream {
             quote!(__event)
         }
     });
-    quote!(<#ty>::#ident(self, #(#arguments),*) #wait;)
+    let receiver = hook.receiver.as_ref().map(|it| &it.kind);
+    let is_shared = matches!(receiver, Some(syn::ReceiverKind::Reference(_, _, None)));
+    let shared = is_shared.then(|| quote!(::quorate::__private::note_shared_hook(__cx);));
+    quote!(#shared <#ty>::#ident(self, #(#arguments),*) #wait;)
 }

@@ -9,7 +9,7 @@ use syn::{Token, Type};
 
 use super::super::encoding;
 use super::super::model::{Actor, Message, ParamKind};
-use super::actor::{call, error_finder, is_async};
+use super::actor::{call, is_async, kind};
 use super::generics::{applied, declared, envelope_type, marker_variant, method_type};
 use super::{cfgs, envelope_ident, held_type, method_ident, tuple, tuple_type, values, where_send};
 use crate::comment;
@@ -110,7 +110,7 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
         )
     };
     let (where_send, reply_type) = (where_send(actor), type_at("Reply", reply, reply));
-    let inline_call = inline_call(actor, message);
+    let (inline_call, kind) = (inline_call(actor, message), kind(message));
     quote! {
         #definition
 
@@ -120,6 +120,7 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
             #reply_type
             const NAME: &'static str = #name;
             const INDEX: usize = #index;
+            const KIND: ::quorate::__private::MethodKind = #kind;
             const WIRE: ::core::option::Option<::quorate::__private::MethodWire<Self>> = #wire;
             #inline_call
 
@@ -148,17 +149,14 @@ fn inline_call(actor: &Actor, message: &Message) -> TokenStream {
         return TokenStream::new();
     }
     let (ty, reply, pattern) = (&actor.ty, message.reply(), tuple(actor, &values(message)));
-    let (call, is_mut) = (call(actor, message, &quote!(__actor)), message.is_mut());
-    let find_error = error_finder(message);
+    let call = call(actor, message, &quote!(__actor));
     quote! {
         const RUNS_NOW: bool = true;
 
         #[inline]
         fn run(self, __actor: &mut #ty, __cx: &mut ::quorate::Context<#ty>) -> ::core::result::Result<#reply, Self> {
             let #pattern = self.args;
-            let __reply = #call;
-            ::quorate::__private::end_inline_method(__actor, __cx, #is_mut, &__reply, #find_error);
-            ::core::result::Result::Ok(__reply)
+            ::core::result::Result::Ok(#call)
         }
     }
 }
@@ -168,7 +166,7 @@ fn inline_call(actor: &Actor, message: &Message) -> TokenStream {
 fn travels(actor: &Actor, message: &Message) -> TokenStream {
     let (generics, bounds) = declared(actor);
     let (cfgs, method, reply) = (cfgs(message), method_type(actor, message), message.reply());
-    let (args, is_mut) = (tuple_type(actor, message), message.is_mut());
+    let args = tuple_type(actor, message);
     let reply_type = type_at("Reply", reply, reply);
     let reply_encoding = encoding_at(encoding::of(reply, &actor.generics), reply);
     let arguments = message.arguments().enumerate().map(|(index, param)| {
@@ -199,7 +197,6 @@ fn travels(actor: &Actor, message: &Message) -> TokenStream {
         impl #generics ::quorate::__private::HasReply for #method #bounds {
             #reply_type
             #reply_encoding
-            const IS_MUT: bool = #is_mut;
         }
     }
 }

@@ -6,11 +6,9 @@ use quote::{format_ident, quote, quote_spanned};
 use syn::spanned::Spanned;
 
 use super::super::model::{Actor, Hook, ParamKind, last_segment};
-use super::super::saved_state::StateTypes;
 use super::checks::context_argument;
 use super::generics::declared;
 use super::{allow_lints, where_send};
-use crate::diag::Problems;
 
 pub(super) fn expand(actor: &Actor) -> TokenStream {
     let (ty, name, cfgs, allow_lints) = (&actor.ty, &actor.ty.ident, &actor.cfgs, allow_lints());
@@ -24,14 +22,6 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         Some(init) => from_init(actor, init),
         None => from_default(actor),
     };
-    let stateful = state_types(actor).map(|types| {
-        let (state, read_older) = (&types.own, types.read_older());
-        quote! {
-            #(#cfgs)*
-            impl #generics ::quorate::__private::Stateful<#state> for #ty #where_send { #read_older }
-        }
-    });
-    let one_state = state_types(actor).map(|types| types.only_one());
     let doc = format!(
         "Returns the child spec of a [`{name}`] made by `start`, which runs at the first start and at each restart."
     );
@@ -44,13 +34,9 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
     // The signature of `spec_with` says `Self` instead of the actor's name, because the function's
     // type parameters would hide an actor that is named `F` or `S`.
     quote! {
-        #stateful
-
         #(#cfgs)*
         #allow_lints
         impl #generics #ty #where_send {
-            #one_state
-
             #spec
 
             #[doc = #doc]
@@ -102,13 +88,7 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
         }
         if param.saved().is_some() {
             let ty = &param.ty;
-            with_state = Some(if param.saved_type().is_some() {
-                quote!(with_saved_state)
-            } else if param.is_autosaved() {
-                quote_spanned!(ty.span()=> with_autosaved_field::<#ty, _>)
-            } else {
-                quote_spanned!(ty.span()=> with_saved_field::<#ty, _>)
-            });
+            with_state = Some(quote_spanned!(ty.span()=> with_field::<#ty, _>));
             arguments.push(quote!(__saved));
             continue;
         }
@@ -153,28 +133,9 @@ fn into_start(actor: &Actor, init: &Hook, call: &TokenStream) -> TokenStream {
     }
 }
 
-/// Generates the constants of `Actor` that describe its state.
-pub(super) fn state_constants(actor: &Actor) -> TokenStream {
+/// Generates the constant of `Actor` that describes its state.
+pub(super) fn state_constant(actor: &Actor) -> TokenStream {
     let ty = &actor.ty;
     let field = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::__private::ActorPolicy>::FIELD_WITH_SAVED);
-    let schemas = state_types(actor).map(|types| {
-        let schemas = types.schemas();
-        quote!(const SAVED_SCHEMAS: &'static [&'static ::quorate::__private::Schema] = #schemas;)
-    });
-    quote! {
-        const SAVED_FIELD: ::core::option::Option<::quorate::__private::SavedField<Self>> = #field;
-        #schemas
-    }
-}
-
-/// Returns the types of the state that `#[init]` takes as a `#[saved]` parameter of type
-/// `Option<T>`. Returns `None` if there is no such parameter, as when the state is a field.
-fn state_types(actor: &Actor) -> Option<StateTypes> {
-    let init = actor.hooks.init.as_ref()?;
-    let param = init.params.iter().find(|param| param.saved().is_some())?;
-    Some(StateTypes {
-        own: param.saved_type()?.clone(),
-        // The problems are discarded, because the validation has already reported them.
-        older: param.saved_from(&mut Problems::default()),
-    })
+    quote!(const SAVED_FIELD: ::core::option::Option<::quorate::__private::SavedField<Self>> = #field;)
 }

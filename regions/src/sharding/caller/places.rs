@@ -202,7 +202,7 @@ impl<T: Clone> Places<T> {
             }
             if self.has_confined {
                 return Err(format!(
-                    "{} is confined, so a global actor must name its region with `at` or `send_to_at`",
+                    "{} is confined, so a global actor must name its region with `at`",
                     self.name
                 ));
             }
@@ -210,7 +210,7 @@ impl<T: Clone> Places<T> {
                 tracing::warn!(
                     sender,
                     name = self.name,
-                    "a global actor uses a regional name without naming a region, so it reaches another actor when it moves; use `at`, `singleton_at` or `send_to_at`"
+                    "a global actor uses a regional name without naming a region, so it reaches another actor when it moves; use `at` or `singleton_at`"
                 );
             }
             Ok(())

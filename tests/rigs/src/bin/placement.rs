@@ -29,20 +29,14 @@ const MEASURED: Duration = Duration::from_secs(5);
 
 /// Saves a number as often as it is called.
 #[actor]
-struct Counter(u64);
+struct Counter(#[autosaved] u64);
 
 #[actor]
 impl Counter {
-    #[init]
-    fn open(#[saved] count: Option<u64>) -> Self {
-        Self(count.unwrap_or(0))
-    }
-
     /// Counts a call, and saves the count.
-    pub async fn count(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn count(&mut self) -> u64 {
         self.0 += 1;
-        cx.save(&self.0).await?;
-        Ok(self.0)
+        self.0
     }
 }
 
@@ -109,7 +103,7 @@ impl Nodes {
             let (counter, saved) = (carts.get(&number.to_string()), Arc::clone(&saved));
             callers.spawn(async move {
                 loop {
-                    if let Ok(Ok(_)) = counter.count().await {
+                    if counter.count().await.is_ok() {
                         saved.fetch_add(1, Ordering::Relaxed);
                     }
                 }

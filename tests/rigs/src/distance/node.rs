@@ -70,6 +70,7 @@ impl State {
 #[actor]
 struct Account {
     node: String,
+    #[autosaved]
     state: State,
     started_ns: u64,
 }
@@ -77,45 +78,33 @@ struct Account {
 #[actor]
 impl Account {
     #[init]
-    fn open(node: String, #[saved] state: Option<State>) -> Self {
+    fn open(node: String, #[autosaved] state: State) -> Self {
         Self {
             node,
-            state: state.unwrap_or_default(),
+            state,
             started_ns: now_ns(),
         }
     }
 
-    #[pipelined]
     pub fn look(&self) -> Reply {
         self.state.reply(&self.node)
     }
 
-    #[pipelined]
-    pub async fn put(&mut self, bytes: u32, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+    pub fn put(&mut self, bytes: u32) -> Reply {
         self.state.fill(bytes);
-        cx.save_with_reply(&self.state).await?;
-        Ok(self.state.reply(&self.node))
+        self.state.reply(&self.node)
     }
 
-    pub async fn put_unmarked(&mut self, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
-        self.state.fill(SMALL_BYTES);
-        cx.save_with_reply(&self.state).await?;
-        Ok(self.state.reply(&self.node))
-    }
-
-    #[pipelined]
-    pub async fn append(&mut self, id: u64, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+    pub fn append(&mut self, id: u64) -> Reply {
         self.state.log.push(id);
         self.state.hash = chain(self.state.hash, id);
-        cx.save_with_reply(&self.state).await?;
-        Ok(self.state.reply(&self.node))
+        self.state.reply(&self.node)
     }
 
     pub fn log(&self) -> Vec<u64> {
         self.state.log.clone()
     }
 
-    #[pipelined]
     pub fn count(&self) -> Reply {
         Reply {
             count: self.state.saves,
@@ -127,18 +116,13 @@ impl Account {
         (self.started_ns >= since_ns).then(|| self.state.reply(&self.node))
     }
 
-    #[pipelined]
-    pub async fn add(&mut self, entries: u64, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+    pub fn add(&mut self, entries: u64, cx: &mut Context<Self>) -> Reply {
         let keys = self.state.saves..self.state.saves + entries;
         self.state.saves = keys.end;
-        let saving = keys.fold(cx.save(&self.state), |it, key| {
-            it.put(LINES, &key, &line(key))
-        });
-        saving.await?;
-        Ok(self.state.reply(&self.node))
+        keys.for_each(|key| cx.put(LINES, &key, &line(key)).stage());
+        self.state.reply(&self.node)
     }
 
-    #[pipelined]
     pub async fn check_page(&self, page: u64, cx: &mut Context<Self>) -> Result<Reply, String> {
         let first = page % self.state.saves.div_ceil(PAGE_ENTRIES).max(1) * PAGE_ENTRIES;
         let range = cx.range(LINES, first..).limit(PAGE_ENTRIES as usize);
@@ -150,56 +134,40 @@ impl Account {
         Ok(self.state.reply(&self.node))
     }
 
-    #[pipelined]
-    pub async fn pay(
-        &mut self,
-        to: ActorRef<Account>,
-        cx: &mut Context<Self>,
-    ) -> Result<Reply, SaveError> {
+    pub fn pay(&mut self, to: ActorRef<Account>, cx: &mut Context<Self>) -> Reply {
         self.state.saves += 1;
         let message = to.credit(self.state.saves, now_ns());
-        cx.save(&self.state).send(message).await?;
-        Ok(self.state.reply(&self.node))
+        cx.send(message).stage();
+        self.state.reply(&self.node)
     }
 
-    #[pipelined]
-    pub async fn credit(
-        &mut self,
-        number: u64,
-        sent_ns: u64,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn credit(&mut self, number: u64, sent_ns: u64) {
         self.state.saves += 1;
         self.state.hash = chain(self.state.hash, number);
         if number <= TIMED_SENDS {
             self.state.log.push(now_ns() - sent_ns);
         }
-        cx.save(&self.state).await
     }
 
-    pub fn items(&mut self, flow: Flow, cx: &mut Context<Self>) -> ReplyStream<Item> {
+    pub fn items(&self, flow: Flow, cx: &mut Context<Self>) -> ReplyStream<Item> {
         let (sender, items) = cx.channel(64);
         // Without its task, the stream ends with an error.
         let _ = cx.spawn(flow.send(sender));
         items
     }
 
-    #[pipelined]
-    pub async fn publish(&mut self, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+    pub fn publish(&mut self, cx: &mut Context<Self>) -> Reply {
         self.state.saves += 1;
         let event = Item {
             number: self.state.saves,
             start_ns: now_ns(),
             text: self.node.clone(),
         };
-        cx.save(&self.state)
-            .put(EVENTS, &event.number, &event)
-            .await?;
-        Ok(self.state.reply(&self.node))
+        cx.put(EVENTS, &event.number, &event).stage();
+        self.state.reply(&self.node)
     }
 
-    #[pipelined]
-    pub async fn events(&mut self, after: Position, cx: &mut Context<Self>) -> Events<Item> {
+    pub async fn events(&self, after: Position, cx: &mut Context<Self>) -> Events<Item> {
         cx.events(EVENTS, after, self.state.saves).await
     }
 }
@@ -425,14 +393,13 @@ async fn call(
                 .await?
         }
         Method::SaveLarge => actor.put(LARGE_BYTES).timeout(CALL_TIMEOUT).await?,
-        Method::SaveUnmarked => actor.put_unmarked().timeout(CALL_TIMEOUT).await?,
         Method::Draw => {
             let tickets = tickets.ok_or("a draw needs its singleton")?;
             let count = tickets.draw().timeout(CALL_TIMEOUT).await?;
-            Ok(Reply {
+            Reply {
                 count,
                 ..Reply::default()
-            })
+            }
         }
         Method::Append => actor.append(id).timeout(CALL_TIMEOUT).await?,
         Method::AppendOnce => actor.append(id).once(key()).timeout(CALL_TIMEOUT).await?,
@@ -455,5 +422,5 @@ async fn call(
             actor.pay(receiver).timeout(CALL_TIMEOUT).await?
         }
     };
-    Ok(saved?)
+    Ok(saved)
 }

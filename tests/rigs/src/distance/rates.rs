@@ -33,7 +33,6 @@ async fn quorate(testbed: &mut Testbed<'_>) -> Outcome {
         ("key", key, Method::Save, CALLERS),
         ("singleton-1000", singleton, Method::Save, 1_000),
         ("key-1000", key, Method::Save, 1_000),
-        ("unmarked", singleton, Method::SaveUnmarked, CALLERS),
     ];
     for (_, target, method, callers) in parts.into_iter().filter(|it| options.wants(it.0)) {
         let node = testbed.node_of(target).await?;
@@ -51,7 +50,6 @@ async fn quorate(testbed: &mut Testbed<'_>) -> Outcome {
         testbed.stop_loads().await?;
         let limit = options.geography.majority_ms(testbed.region_of(node));
         let calls = match (target, method) {
-            (_, Method::SaveUnmarked) => "Saves a second without `#[pipelined]`",
             (_, Method::Draw) => "Saves a second of one `#[autosaved]` singleton",
             (Target::Singleton, _) => "Saves a second of one singleton",
             _ => SAVES_OF_A_KEY,

@@ -52,19 +52,20 @@ struct Items {
     filling: Vec<u8>,
 }
 
+impl Default for Items {
+    fn default() -> Self {
+        let filling = vec![7; STATE_BYTES - 12];
+        Self { count: 0, filling }
+    }
+}
+
 #[actor]
-struct Cart(Items);
+struct Cart(#[autosaved] Items);
 
 #[actor]
 impl Cart {
-    #[init]
-    fn open(#[saved] items: Option<Items>) -> Self {
-        let filling = vec![7; STATE_BYTES - 12];
-        Self(items.unwrap_or(Items { count: 0, filling }))
-    }
-
     /// Counts a call, and saves.
-    pub async fn add(
+    pub fn add(
         &mut self,
         key: u64,
         sleeps: bool,
@@ -76,10 +77,8 @@ impl Cart {
         if HAS_ALL_KINDS.load(Ordering::Relaxed) && cx.may_act() {
             report(&Report::Acted(key, cx.epoch().unwrap_or_default(), at));
         }
-        let saving = cx.save_with_reply(&self.0);
-        match remind_at.map(|it| SystemTime::UNIX_EPOCH + Duration::from_millis(it)) {
-            Some(at) => saving.remind_at("nudge", |me| me.nudge(key), at).await?,
-            None => saving.await?,
+        if let Some(at) = remind_at.map(|it| SystemTime::UNIX_EPOCH + Duration::from_millis(it)) {
+            cx.remind_at("nudge", |me| me.nudge(key), at).stage();
         }
         if sleeps {
             cx.stop();
@@ -94,7 +93,7 @@ impl Cart {
         receiver: ActorRef<Cart>,
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
-        let mut saving = cx.save_with_reply(&self.0).send(receiver.receive(key));
+        let mut saving = cx.send(receiver.receive(key));
         for (number, line) in lines(key) {
             saving = saving.put(LINES, &number, &line);
         }

@@ -26,7 +26,7 @@ const SPREADING: Duration = Duration::from_secs(8);
 #[derive(Clone, Copy)]
 pub(super) struct Layout<'a> {
     pub(super) name: &'a str,
-    /// The variant of the nodes' program: `plain`, `indexed`, `forms`, `workflows` or `wallets`.
+    /// The variant of the nodes' program: `plain`, `indexed`, `workflows` or `wallets`.
     pub(super) program: &'a str,
     pub(super) regions: usize,
     /// The voters of each region.
@@ -180,7 +180,7 @@ impl RunningCluster {
         let carts = self.carts.clone();
         move |key, value| {
             let cart = carts.get(&format!("cart-{key}"));
-            Box::pin(async move { Ok(cart.put(value, Duration::ZERO).timeout(PATIENCE).await??) })
+            Box::pin(async move { Ok(cart.put(value, Duration::ZERO).timeout(PATIENCE).await?) })
         }
     }
 

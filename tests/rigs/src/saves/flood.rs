@@ -196,11 +196,10 @@ impl Callers {
             Work::Saves | Work::Cpu => call.await,
         };
         let error = match reply {
-            Ok(Ok(())) => {
+            Ok(()) => {
                 let second = self.began.elapsed().as_secs();
                 return *self.tally().answered.entry(second).or_default() += 1;
             }
-            Ok(Err(error)) => format!("save {error:?}"),
             Err(error) => format!("{error:?}"),
         };
         let (kind, mut tally) = (
@@ -242,9 +241,7 @@ impl Tally {
             &column,
             recovery,
         );
-        let others = self
-            .other_errors()
-            .map(|it| format!("`{}`", it.trim_start_matches("save ")));
+        let others = self.other_errors().map(|it| format!("`{it}`"));
         let others = others.reduce(|all, it| format!("{all}, {it}"));
         figure(
             format!("{row} … other errors"),

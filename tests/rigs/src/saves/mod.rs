@@ -5,7 +5,6 @@
 //! - `peers`: the same saves in etcd, and as plain upserts in PostgreSQL.
 //! - `databases`: the same saves in one database, and in three.
 //! - `crawl`, `flood`: more keys than fit into memory, and more calls than can be answered.
-//! - `forms`: the same save by hand, pipelined and autosaved.
 //! - `index`: the fill of an index, and its pages.
 //! - `workflows`: many short workflows, and the last event of a long one.
 //! - `archive`: the drills and the costs of an archive in S3.
@@ -18,7 +17,6 @@ mod cost;
 mod crawl;
 mod databases;
 mod flood;
-mod forms;
 mod index;
 mod node;
 mod peers;
@@ -39,7 +37,6 @@ const USAGE: &str = "usage: saves MODE
   layout 1|1+1+1|3         one node, three regions of one node, or one region of three voters
   etcd PROGRAM             three voters beside three members of etcd
   nodes                    three voters alone, and with six further nodes of each kind
-  forms                    the same save by hand, pipelined and autosaved
   postgres DATABASE_URL    one node on an empty database of this machine, beside pgbench
   databases DIR DIR DIR    one database beside three, whose data and sockets are in these folders
   crawl KEYS [MIB]         reads each key once, on a node with at most so much memory
@@ -89,7 +86,6 @@ async fn drive(arguments: &[&str]) -> Outcome {
         ["layout", "3"] => costs(dir, Layout::THREE_VOTERS).await.map(drop),
         ["etcd", program] => beside_etcd(dir, program).await,
         ["nodes"] => with_further_nodes(dir).await,
-        ["forms"] => forms::run(dir).await,
         ["workflows"] => workflows::run(dir).await,
         ["archive-drills", weed] => archive::drills(dir, weed).await,
         ["archive-cost", weed] => archive::cost(dir, weed).await,

@@ -6,7 +6,7 @@ use std::time::Instant;
 use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 
-use super::{archive, flood, forms, workflows};
+use super::{archive, flood, workflows};
 use crate::Outcome;
 use crate::testbed::process::die_with_the_parent;
 use crate::testbed::protocol::Output;
@@ -20,6 +20,7 @@ pub(super) static BYSTANDER: Name<Cart> = Name::new("bystander");
 
 #[actor]
 pub(super) struct Cart {
+    #[autosaved]
     contents: Vec<u8>,
     calls: u64,
 }
@@ -27,26 +28,20 @@ pub(super) struct Cart {
 #[actor]
 impl Cart {
     #[init]
-    fn open(#[saved] saved: Option<Vec<u8>>) -> Self {
+    fn open(#[autosaved] saved: Vec<u8>) -> Self {
         Self {
-            contents: saved.unwrap_or_default(),
+            contents: saved,
             calls: 0,
         }
     }
 
     /// Computes for this time, as a hash of a password does, and saves the contents.
-    pub(super) async fn put(
-        &mut self,
-        contents: Vec<u8>,
-        time: Duration,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(super) fn put(&mut self, contents: Vec<u8>, time: Duration) {
         let began = Instant::now();
         while began.elapsed() < time {
             std::hint::spin_loop();
         }
         self.contents = contents;
-        cx.save(&self.contents).await
     }
 
     /// Returns the number of such calls since the start of this actor.
@@ -60,9 +55,7 @@ impl Cart {
 pub(super) async fn run(file: &Path, program: &str) -> Outcome {
     die_with_the_parent()?;
     let mut builder = Cluster::builder(Config::load(file)?).keyed(CARTS, |_| Cart::spec());
-    if program == "forms" {
-        builder = forms::register(builder);
-    } else if program == "workflows" {
+    if program == "workflows" {
         builder = workflows::register(builder);
     } else if program == "wallets" {
         builder = archive::register(builder);

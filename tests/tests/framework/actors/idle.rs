@@ -146,18 +146,12 @@ fn an_actor_that_is_terminated_during_its_idle_end_stays_gone() {
 }
 
 #[actor(stop_after_idle = "1ms")]
-struct Tally(u64);
+struct Tally(#[autosaved] u64);
 
 #[actor]
 impl Tally {
-    #[init]
-    fn new(#[saved] total: Option<u64>) -> Self {
-        Self(total.unwrap_or(0))
-    }
-
-    pub async fn add(&mut self, cx: &mut Context<Self>) -> u64 {
+    pub fn add(&mut self) -> u64 {
         self.0 += 1;
-        cx.save(&self.0).await.unwrap();
         self.0
     }
 }

@@ -33,11 +33,6 @@ impl Poller {
         self.1.add("work");
         advance(PERIOD).await;
     }
-
-    pub fn plan(&mut self, cx: &mut Context<Self>) {
-        cx.me().ping().after(PERIOD);
-        cx.me().work().after(PERIOD).cancel();
-    }
 }
 
 async fn poller(tick: Duration, idle: Duration) -> (ActorRef<Poller>, Log) {
@@ -96,27 +91,24 @@ fn late_ticks_do_not_keep_an_idle_actor_alive() {
 }
 
 #[test]
-fn ticks_and_delayed_casts_that_an_idle_end_loses_are_counted_and_logged() {
-    if run_alone(ticks_and_delayed_casts_that_an_idle_end_loses_are_counted_and_logged) {
+fn ticks_that_an_idle_end_loses_are_counted_and_logged() {
+    if run_alone(ticks_that_an_idle_end_loses_are_counted_and_logged) {
         return;
     }
     let recorder = PrometheusBuilder::new().install_recorder().unwrap();
     let (lines, _guard) = LogCapture::install(Level::DEBUG);
     testing::run(async {
         let (poller, _) = poller(Duration::ZERO, PERIOD / 2).await;
-        poller.plan().await.unwrap();
+        poller.ping().await.unwrap();
         advance(PERIOD * 2).await;
     });
     let (lines, metrics) = (lines.take(), recorder.render());
-    for (field, reason, count) in [("ticks=2", "idle_tick", 2), ("\"ping\"", "sender_ended", 1)] {
-        let tells = |line: &&String| {
-            ["DEBUG", "Poller", field]
-                .iter()
-                .all(|it| line.contains(it))
-        };
-        assert_eq!(lines.iter().filter(tells).count(), 1, "{lines:#?}");
-        let labels = format!("actor=\"tests::Poller\",reason=\"{reason}\"");
-        let lost = format!("quorate_lost_messages_total{{{labels}}} {count}\n");
-        assert!(metrics.contains(&lost), "{metrics}");
-    }
+    let tells = |line: &&String| {
+        ["DEBUG", "Poller", "ticks=2"]
+            .iter()
+            .all(|it| line.contains(it))
+    };
+    assert_eq!(lines.iter().filter(tells).count(), 1, "{lines:#?}");
+    let lost = "quorate_lost_messages_total{actor=\"tests::Poller\",reason=\"idle_tick\"} 2\n";
+    assert!(metrics.contains(lost), "{metrics}");
 }

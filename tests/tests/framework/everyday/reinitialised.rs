@@ -12,7 +12,7 @@ use super::threads::Device;
 
 #[actor]
 struct Saver {
-    #[saved]
+    #[autosaved]
     count: u64,
     log: Log,
     _device: OnThread<Device>,
@@ -21,7 +21,7 @@ struct Saver {
 #[actor]
 impl Saver {
     #[init]
-    async fn new(log: Log, #[saved] count: u64, cx: &mut Context<Self>) -> Self {
+    async fn new(log: Log, #[autosaved] count: u64, cx: &mut Context<Self>) -> Self {
         let device = Device::open(log.clone(), cx).await;
         Self {
             count,
@@ -47,7 +47,9 @@ impl Saver {
         child.play(talk).cast().unwrap();
         cx.attach(stream::iter(0..), |me, _| me.item()).unwrap();
         cx.every(SECOND / 10, |me| me.item()).unwrap();
+        cx.save(&self.count).await.unwrap();
         sleep(SECOND).await;
+        self.count += 1;
         cx.save(&self.count).await.unwrap_err();
     }
 
@@ -69,8 +71,11 @@ async fn the_new_state_finds_nothing_of_the_old_one() {
         .spawn(Saver::spec(log.clone()).store(store.clone()))
         .await;
     let (saver, began) = (saver.unwrap(), Instant::now());
-    store.fail_next(SaveError::InDoubt);
-    saver.begin().await.unwrap();
+    let after_checkpoint = async {
+        sleep(SECOND / 2).await;
+        store.fail_next(SaveError::InDoubt);
+    };
+    tokio::join!(saver.begin(), after_checkpoint).0.unwrap_err();
     saver.ping().timeout(60 * SECOND).await.unwrap();
     assert_eq!(
         began.elapsed().as_secs(),

@@ -7,20 +7,18 @@ use quorate::testing::{self, Probe, SchemaCheck};
 use super::{Cache, CacheMessage};
 
 #[actor]
-struct Journal<T>(Vec<T>);
+struct Journal<T>(#[autosaved(from = [T; 1])] Vec<T>);
 
 #[actor]
 impl<T: Message + Clone + Sync> Journal<T> {
     #[init]
-    fn new(#[saved(from = [T; 1])] state: Option<Vec<T>>) -> Self {
-        Self(state.unwrap_or_default())
+    fn new(#[autosaved] entries: Vec<T>) -> Self {
+        Self(entries)
     }
 
-    #[pipelined]
     #[reminded(from = (T, u8))]
-    pub async fn add(&mut self, entry: T, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn add(&mut self, entry: T) {
         self.0.push(entry);
-        cx.save(&self.0).await
     }
 
     pub async fn add_later(&mut self, entry: T, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -90,11 +88,11 @@ fn the_state_the_keys_and_the_reminders_outlive_a_restart() {
         let system = System::new("test");
         let spec = Journal::<u32>::spec().store(MemoryStore::default());
         let journal = system.spawn(spec).await.unwrap();
-        journal.add(1).once("first").await.unwrap().unwrap();
+        journal.add(1).once("first").await.unwrap();
         journal.add_later(2).await.unwrap().unwrap();
         ActorRef::kill(&journal);
         tokio::time::sleep(Duration::from_secs(2)).await;
-        journal.add(1).once("first").await.unwrap().unwrap();
+        journal.add(1).once("first").await.unwrap();
         assert_eq!(journal.entries().await.unwrap(), [1, 2]);
     });
 }
@@ -105,7 +103,7 @@ fn an_instance_does_not_start_from_the_state_of_another() {
         let (system, store) = (System::new("test"), MemoryStore::default());
         let spec = Journal::<u32>::spec().store(store.clone());
         let journal = system.spawn(spec).await.unwrap();
-        journal.add(1).await.unwrap().unwrap();
+        journal.add(1).await.unwrap();
         let other = Journal::<char>::spec().store(store);
         assert!(system.spawn(other).await.is_err());
     });

@@ -30,25 +30,19 @@ impl Counter {
 type Next = Recipient<(), Result<(), CallError>>;
 
 #[actor]
-struct Relay;
+struct Relay(#[autosaved] u64);
 
 #[actor(local)]
 impl Relay {
-    #[init]
-    fn new(#[saved] _state: Option<u64>) -> Self {
-        Self
-    }
-
-    pub async fn pass(&mut self, next: Option<Next>) -> Result<(), CallError> {
+    pub async fn pass(&self, next: Option<Next>) -> Result<(), CallError> {
         match next {
             Some(next) => next.call(()).await?,
             None => Ok(()),
         }
     }
 
-    #[pipelined]
-    pub async fn publish(&mut self, to: Recipient<u64, u64>, n: u64, cx: &mut Context<Self>) {
-        cx.save(&n).await.unwrap();
+    pub fn publish(&mut self, to: Recipient<u64, u64>, n: u64) {
+        self.0 = n;
         to.cast(n).unwrap();
         assert_ne!(n, 13, "the method fails after its cast");
     }
@@ -187,7 +181,7 @@ fn a_deadlock_through_recipients_is_detected() {
 }
 
 #[test]
-fn the_cast_of_a_pipelined_method_is_dropped_with_its_save() {
+fn the_cast_of_a_turn_is_dropped_with_its_save() {
     testing::run(async {
         let (system, counter) = start().await;
         let relay = relay(&system).await;

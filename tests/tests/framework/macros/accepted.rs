@@ -7,17 +7,11 @@ use quorate::testing;
 macro_rules! keeper {
     ($name:ident, $state:ty $(, $old:ty)*) => {
         #[actor]
-        struct $name($state);
+        struct $name(#[autosaved($(from = $old),*)] $state);
 
         #[actor]
         impl $name {
-            #[init]
-            fn new(#[saved($(from = $old),*)] state: Option<$state>) -> Self {
-                Self(state.unwrap_or_default())
-            }
-
-            pub async fn swap(&mut self, state: $state, cx: &mut Context<Self>) -> $state {
-                cx.save(&state).await.unwrap();
+            pub fn swap(&mut self, state: $state) -> $state {
                 std::mem::replace(&mut self.0, state)
             }
         }

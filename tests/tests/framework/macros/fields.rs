@@ -135,15 +135,10 @@ fn a_struct_of_numbers_is_copied_in_one_step() {
 }
 
 #[actor]
-struct Visits(Seen);
+struct Visits(#[autosaved] Seen);
 
 #[actor]
 impl Visits {
-    #[init]
-    fn new(#[saved] seen: Option<Seen>) -> Self {
-        Self(seen.unwrap_or_default())
-    }
-
     #[reminded(from = Uuid)]
     pub fn visit(&mut self, id: Uuid, at: Option<SystemTime>) -> Result<Seen> {
         self.0.insert(id, at.ok_or(id)?);

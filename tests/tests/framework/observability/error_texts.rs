@@ -89,14 +89,14 @@ impl Recorder {
 }
 
 #[actor]
-struct Archivist;
+struct Archivist(#[autosaved] u32);
 
 #[actor]
 impl Archivist {
     #[init]
-    async fn open(is_allowed: bool, #[saved] _count: Option<u32>) -> Result<Self, DeviceError> {
+    async fn open(is_allowed: bool, #[autosaved] count: u32) -> Result<Self, DeviceError> {
         tokio::task::yield_now().await;
-        is_allowed.then_some(Self).ok_or(DeviceError::Denied)
+        is_allowed.then_some(Self(count)).ok_or(DeviceError::Denied)
     }
 
     pub fn record(&self) -> Result<(), DeviceError> {
@@ -105,13 +105,6 @@ impl Archivist {
 
     pub async fn plan(&self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.remind("record", |me| me.record(), Duration::ZERO).await
-    }
-
-    /// Drops a save and stops, so that the exit reason tells of the method's error.
-    pub fn give_up(&self, cx: &mut Context<Self>) -> Result<(), DeviceError> {
-        drop(cx.save(&1_u32));
-        cx.stop();
-        Err(DeviceError::Denied)
     }
 }
 
@@ -200,19 +193,6 @@ fn an_actor_with_a_store_logs_the_errors_of_casts_and_reminders() {
     });
     assert_logged(&lines, &["a cast ended", WITH_SOURCE]);
     assert_logged(&lines, &["a reminder has failed", WITH_SOURCE]);
-}
-
-#[test]
-fn an_exit_reason_does_not_quote_the_error_of_a_cast() {
-    if run_alone(an_exit_reason_does_not_quote_the_error_of_a_cast) {
-        return;
-    }
-    let lines = log_of(async |system| {
-        let spec = Archivist::spec(true).store(MemoryStore::default());
-        let archivist = system.spawn(spec).await.unwrap();
-        archivist.give_up().cast().unwrap();
-    });
-    assert_logged(&lines, &["an actor ended", "returned an error: not shown"]);
 }
 
 #[test]

@@ -18,22 +18,18 @@ static FEED: Effect<Reading> = Effect::new("feed").in_order().concurrency(1);
 #[actor]
 #[derive(Default)]
 struct Meter {
-    #[saved]
+    #[autosaved]
     count: u32,
 }
 
 #[actor]
 impl Meter {
-    pub async fn read(&mut self, meter: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn read(&mut self, meter: u32, cx: &mut Context<Self>) {
         self.count += 1;
-        cx.save(&self.count)
-            .run(FEED.with((meter, self.count)))
-            .await
+        cx.run(FEED.with((meter, self.count))).stage();
     }
 
-    pub async fn save(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&self.count).await
-    }
+    pub fn save(&mut self) {}
 }
 
 async fn meter(system: &System) -> ActorRef<Meter> {
@@ -53,7 +49,7 @@ async fn feed(refusal: fn(&[Reading]) -> Result<(), EffectError>) -> Vec<Vec<Rea
     for number in 0..4 {
         let meter = meter(&system).await;
         for _ in 0..100 {
-            assert_eq!(meter.read(number).await, Ok(Ok(())));
+            assert_eq!(meter.read(number).await, Ok(()));
         }
     }
     sleep(600 * SECOND).await;
@@ -117,13 +113,13 @@ async fn numbers_rise_although_the_outbox_empties_and_no_time_passes() {
     });
     let meter = meter(&system).await;
     for count in 1..=5 {
-        assert_eq!(meter.read(0).await, Ok(Ok(())));
+        assert_eq!(meter.read(0).await, Ok(()));
         while numbers.all().len() < count {
             tokio::task::yield_now().await;
         }
         for _ in 0..10 {
             tokio::task::yield_now().await;
-            assert_eq!(meter.save().await, Ok(Ok(())));
+            assert_eq!(meter.save().await, Ok(()));
         }
     }
     let numbers = numbers.all();

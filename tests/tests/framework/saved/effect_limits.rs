@@ -25,13 +25,13 @@ impl Message for HandWritten {
 
 #[actor]
 #[derive(Default)]
-struct Hoard(#[saved] (Vec<u8>, u32));
+struct Hoard(#[autosaved] (Vec<u8>, u32));
 
 #[actor]
 impl Hoard {
-    pub async fn resize(&mut self, size: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn resize(&mut self, size: u32, cx: &mut Context<Self>) {
         self.0.0.resize(size as usize, 0);
-        cx.save(&self.0).put(NOTES, &0, &vec![0; 3_000]).await
+        cx.put(NOTES, &0, &vec![0; 3_000]).stage();
     }
 
     pub async fn ask(&mut self, size: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -39,13 +39,8 @@ impl Hoard {
         cx.run(ECHO.with(padding).then(Self::echoed)).await
     }
 
-    pub async fn echoed(
-        &mut self,
-        _answer: Result<Vec<u8>, GaveUp>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn echoed(&mut self, _answer: Result<Vec<u8>, GaveUp>) {
         self.0.1 += 1;
-        cx.save(&self.0).await
     }
 
     pub async fn ask_opaque(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -70,12 +65,12 @@ async fn an_answer_that_does_not_fit_fails_no_save_and_comes_when_the_state_has_
     let mut store = ScriptedStore::default();
     store.bytes_max = Some(16 << 10);
     let hoard = system.spawn(Hoard::spec().store(store)).await.unwrap();
-    assert_eq!(hoard.resize(6_000).await, Ok(Ok(())));
+    assert_eq!(hoard.resize(6_000).await, Ok(()));
     assert_eq!(hoard.ask(0).await, Ok(Ok(())));
     sleep(MINUTE).await;
-    assert_eq!(hoard.resize(6_001).await, Ok(Ok(())));
+    assert_eq!(hoard.resize(6_001).await, Ok(()));
     assert_eq!(hoard.answers().await, Ok(0));
-    assert_eq!(hoard.resize(1_000).await, Ok(Ok(())));
+    assert_eq!(hoard.resize(1_000).await, Ok(()));
     sleep(MINUTE).await;
     assert_eq!(hoard.answers().await, Ok(1));
     assert_eq!(attempts.load(Ordering::Relaxed), 1);
@@ -91,7 +86,7 @@ async fn a_flood_of_effects_is_refused_at_the_limit_and_each_saved_one_is_answer
     let spec = Hoard::spec().store(MemoryStore::default());
     let (hoard, mut saved) = (system.spawn(spec).await.unwrap(), 0);
     let refusal = loop {
-        match hoard.ask(60_000).await.unwrap() {
+        match hoard.ask(60_000).await.map(Result::unwrap) {
             Ok(()) => saved += 1,
             Err(refusal) => break refusal.to_string(),
         }

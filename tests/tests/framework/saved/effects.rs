@@ -28,7 +28,7 @@ enum Kind {
 
 #[actor]
 struct Till {
-    #[saved]
+    #[autosaved]
     answers: Vec<Answer>,
     /// Each entry lets one run of `paid` fail: true before its save, and false after it.
     failures: Log<bool>,
@@ -37,18 +37,13 @@ struct Till {
 #[actor]
 impl Till {
     #[init]
-    fn open(failures: Log<bool>, #[saved] answers: Vec<Answer>) -> Self {
+    fn open(failures: Log<bool>, #[autosaved] answers: Vec<Answer>) -> Self {
         Self { answers, failures }
     }
 
-    pub async fn buy(
-        &mut self,
-        kind: Kind,
-        n: u32,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn buy(&mut self, kind: Kind, n: u32, cx: &mut Context<Self>) {
         let effect = [PAY, HASTY, FEW][kind as usize].with(n);
-        cx.save(&self.answers).run(effect.then(Self::paid)).await
+        cx.run(effect.then(Self::paid)).stage();
     }
 
     pub async fn buy_with_key(
@@ -67,14 +62,11 @@ impl Till {
         self.answers.push(answer);
     }
 
-    pub async fn paid(&mut self, answer: Answer, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn paid(&mut self, answer: Answer) -> Result<(), SaveError> {
         self.note(answer);
         let mut failures = self.failures.take().into_iter();
         let failure = failures.next();
         failures.for_each(|it| self.failures.add(it));
-        if failure != Some(true) {
-            cx.save(&self.answers).await?;
-        }
         failure.map_or(Ok(()), |_| Err(SaveError::Failed("on purpose".to_owned())))
     }
 
@@ -125,7 +117,7 @@ impl Shop {
     }
 
     async fn buy(&self, kind: Kind, n: u32) {
-        assert_eq!(self.till.buy(kind, n).await, Ok(Ok(())));
+        assert_eq!(self.till.buy(kind, n).await, Ok(()));
     }
 
     async fn restart(&mut self) {
@@ -301,6 +293,7 @@ async fn an_effect_that_could_never_run_or_answer_fails_its_save() {
     assert!(refusal(shop.till.buy_with_key(String::new()).await).contains("1 to 255 bytes"));
     shop.system
         .effect(Effect::<u64>::new("pay"), async |_, _| Ok(()));
+    let refusal = |bought: Result<(), CallError>| bought.unwrap_err().to_string();
     assert!(refusal(shop.till.buy(Kind::Pay, 1).await).contains("has other types"));
     let spec = Till::spec(Log::default()).store(shop.store.clone());
     let till = System::new("other").spawn(spec).await.unwrap();
@@ -327,7 +320,7 @@ async fn an_effect_in_a_file_runs_with_its_key_in_the_next_process() {
         (system, till.unwrap())
     };
     let (system, till) = start(true).await;
-    assert_eq!(till.buy(Kind::Pay, 7).await, Ok(Ok(())));
+    assert_eq!(till.buy(Kind::Pay, 7).await, Ok(()));
     let key = begun.recv().await;
     system.shutdown().await.unwrap();
     drop((system, till));

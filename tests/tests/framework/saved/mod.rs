@@ -1,6 +1,6 @@
 //! Saved state, and the features that build on it.
 //!
-//! - `state`, `field`, `refs`, `pipelined`: saves and loads.
+//! - `state`, `field`, `refs`, `shared_writes`: saves and loads.
 //! - `autosaved`: a field that saves itself.
 //! - `warnings`: the log about methods that may lose or double their work.
 //! - `once`, `once_retries`: calls with an idempotency key.
@@ -18,12 +18,12 @@ mod effects;
 mod field;
 pub mod once;
 mod once_retries;
-pub mod pipelined;
 pub mod refs;
 mod reminder_attempts;
 mod reminder_periods;
 mod reminder_retries;
 pub mod reminders;
+mod shared_writes;
 pub mod state;
 mod tables;
 mod warnings;

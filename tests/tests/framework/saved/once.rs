@@ -14,35 +14,26 @@ const ACCOUNT: Name<Account> = Name::new("account");
 const HOUR: Duration = Duration::from_hours(1);
 
 #[actor]
-struct Account(u64);
+struct Account(#[autosaved] u64);
 
 #[actor(name = "once::Account")]
 impl Account {
-    #[init]
-    fn open(#[saved] cents: Option<u64>) -> Self {
-        Self(cents.unwrap_or(0))
-    }
-
-    pub async fn pay(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn pay(&mut self, cents: u64) -> Result<u64, SaveError> {
         self.0 += cents;
-        cx.save_with_reply(&self.0).await?;
         assert_ne!(cents, 13, "an unlucky payment");
         Ok(self.0)
     }
 
-    pub async fn pay_plainly(
-        &mut self,
-        cents: u64,
-        cx: &mut Context<Self>,
-    ) -> Result<u64, SaveError> {
+    /// Makes a checkpoint, which saves the key before the reply.
+    pub async fn pay_early(&mut self, cents: u64, cx: &mut Context<Self>) -> u64 {
         self.0 += cents;
-        cx.save(&self.0).await?;
-        Ok(self.0)
+        drop(cx.save(&self.0).await);
+        self.0
     }
 
     pub async fn pay_later(&mut self, cents: u64, reply: ReplyPort<u64>, cx: &mut Context<Self>) {
         self.0 += cents;
-        cx.save_with_reply(&self.0).await.unwrap();
+        cx.save(&self.0).await.unwrap();
         tokio::spawn(async move {
             tokio::time::sleep(Duration::from_secs(1)).await;
             reply.send(cents);
@@ -58,8 +49,8 @@ impl Account {
     pub async fn pay_last(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.0 += cents;
         cx.stop();
-        cx.save_with_reply(&self.0).await?;
-        cx.cancel_reminder("none").await?;
+        cx.save(&self.0).await?;
+        cx.cancel_reminder("none").stage();
         Ok(self.0)
     }
 
@@ -104,7 +95,7 @@ async fn a_key_serves_one_method_with_one_set_of_arguments() {
     account.pay(5).once("a").await.unwrap().unwrap();
     assert_eq!(account.pay(6).once("a").await, Err(CallError::KeyReused));
     assert_eq!(
-        account.pay_plainly(5).once("a").await,
+        account.pay_early(5).once("a").await,
         Err(CallError::KeyReused)
     );
     assert_eq!(
@@ -119,11 +110,6 @@ async fn a_key_serves_one_method_with_one_set_of_arguments() {
 async fn a_reply_that_was_not_saved_is_given_once() {
     let account = open(&slow_store()).await;
     let handled = CallError::AlreadyHandled;
-    assert_eq!(account.pay_plainly(5).once("plain").await, Ok(Ok(5)));
-    assert_eq!(
-        account.pay_plainly(5).once("plain").await,
-        Err(handled.clone())
-    );
     assert_eq!(account.pay_later(2).once("later").await, Ok(2));
     assert_eq!(
         account.pay_later(2).once("later").await,
@@ -134,7 +120,7 @@ async fn a_reply_that_was_not_saved_is_given_once() {
         assert_eq!(statement().await.unwrap().len(), 200_000);
         assert_eq!(statement().await.err(), (!is_kept).then(|| handled.clone()));
     }
-    assert_eq!(account.balance().await, Ok(7));
+    assert_eq!(account.balance().await, Ok(2));
 }
 
 #[tokio::test(start_paused = true)]
@@ -147,9 +133,9 @@ async fn a_save_in_doubt_is_repeated_and_counts_once_whether_it_was_written_or_n
         assert_eq!(account.pay(5).once("a").await, Ok(Ok(5)));
         store.doubt_next(false);
         store.doubt_next(was_written);
-        let plain = account.pay_plainly(2).once("b").await;
+        let early = account.pay_early(2).once("b").await;
         assert_eq!(
-            plain.err(),
+            early.err(),
             was_written.then_some(CallError::AlreadyHandled)
         );
         assert_eq!(open(&store).await.balance().await, Ok(7));

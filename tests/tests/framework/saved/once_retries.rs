@@ -34,7 +34,7 @@ enum Before {
 
 #[actor]
 struct Till {
-    #[saved]
+    #[autosaved]
     sold: u32,
     stock: ActorRef<Stock>,
     gone: ActorRef<Stock>,
@@ -74,7 +74,7 @@ impl Till {
             Before::DelayedCast => drop(reserve.after(Duration::from_secs(1))),
             Before::Task => cx.spawn(async {}).unwrap(),
             Before::ReplyToAnother => self.waiting.take().unwrap().send(()),
-            Before::Save => cx.save_with_reply(&self.sold).await?,
+            Before::Save => cx.save(&self.sold).await?,
         }
         Err(HandlerError::new(status, "not now"))
     }

@@ -14,17 +14,12 @@ impl Worker {
 
 /// Saves the ref to a worker.
 #[actor]
-struct Desk(Option<ActorRef<Worker>>);
+struct Desk(#[autosaved] Option<ActorRef<Worker>>);
 
 #[actor]
 impl Desk {
-    #[init]
-    fn open(#[saved] worker: Option<ActorRef<Worker>>) -> Self {
-        Self(worker)
-    }
-
-    pub async fn hire(&mut self, worker: ActorRef<Worker>, cx: &mut Context<Self>) -> bool {
-        cx.save(&worker).await.is_ok()
+    pub fn hire(&mut self, worker: ActorRef<Worker>) {
+        self.0 = Some(worker);
     }
 
     pub fn worker(&mut self) -> Option<ActorRef<Worker>> {
@@ -41,7 +36,7 @@ async fn assert_starts_with_gone_ref(system: &System, store: MemoryStore) {
 async fn saved(system: &System, worker: ActorRef<Worker>) -> MemoryStore {
     let store = MemoryStore::default();
     let desk = system.spawn(Desk::spec().store(store.clone())).await;
-    assert_eq!(desk.unwrap().hire(worker).await, Ok(true));
+    assert_eq!(desk.unwrap().hire(worker).await, Ok(()));
     store
 }
 

@@ -73,10 +73,6 @@ impl Reporter {
         match kind {
             "slow" => sleep(Duration::from_secs(3)).await,
             "fails" if second == 10 => return Err(SaveError::Full),
-            "done" => {
-                cx.cancel_reminder("other").done().await?;
-                return Err(SaveError::Full);
-            }
             "slower" => self.every(20, "plain", cx).await?,
             "last" => cx.cancel_reminder("report").await?,
             _ => {}
@@ -100,7 +96,6 @@ async fn the_handler_of_a_period_does_not_move_its_times_unless_it_asks_for_that
     for (kind, expected) in [
         ("slow", &[10, 20, 30][..]),
         ("fails", &[10, 12, 20, 30]),
-        ("done", &[10, 20, 30]),
         ("slower", &[10, 30]),
         ("last", &[10]),
     ] {
@@ -128,9 +123,9 @@ async fn another_period_or_message_does_not_delay_the_next_run() {
 #[tokio::test(start_paused = true)]
 async fn a_call_with_a_key_saves_that_key_although_its_period_changes_nothing() {
     let reporter = World::new().start(10, "plain").await;
-    let every = || reporter.every(10, "plain").once("k");
-    assert_eq!(every().await, Ok(Ok(())));
-    assert_eq!(every().await, Err(CallError::AlreadyHandled));
+    let every = |period| reporter.every(period, "plain").once("k");
+    assert_eq!(every(10).await, Ok(Ok(())));
+    assert_eq!(every(20).await, Err(CallError::KeyReused));
 }
 
 #[tokio::test(start_paused = true)]

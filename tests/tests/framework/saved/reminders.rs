@@ -60,13 +60,13 @@ impl World {
 }
 
 #[actor]
-struct Bell(World, u8);
+struct Bell(World, #[autosaved] u8);
 
 #[actor]
 impl Bell {
     #[init]
-    fn new(world: World, #[saved] count: Option<u8>) -> Self {
-        Self(world, count.unwrap_or(0))
+    fn new(world: World, #[autosaved] count: u8) -> Self {
+        Self(world, count)
     }
 
     pub async fn set(&mut self, name: &str, seconds: u64, cx: &mut Context<Self>) -> Saved {
@@ -76,7 +76,8 @@ impl Bell {
 
     pub async fn set_at(&mut self, name: &str, millis: u64, cx: &mut Context<Self>) -> Saved {
         let at = SystemTime::UNIX_EPOCH + Duration::from_millis(millis);
-        cx.save(&7).remind_at(name, |me| me.ring(name), at).await
+        self.1 = 7;
+        cx.remind_at(name, |me| me.ring(name), at).await
     }
 
     pub async fn ring(&mut self, name: &str, cx: &mut Context<Self>) -> Saved {
@@ -89,9 +90,8 @@ impl Bell {
             "busy" => self.set(name, 0, cx).await,
             "unsaved" => self.pass_ref(cx.me(), cx).await.or(Ok(())),
             "once" => {
-                cx.save(&(self.1 + 1)).done().await?;
-                self.set("next", 5, cx).await?;
-                panic!("as asked")
+                self.1 += 1;
+                self.set("next", 5, cx).await
             }
             _ => Ok(()),
         }
@@ -104,9 +104,13 @@ impl Bell {
         cx.cancel_reminder(name).await
     }
 
-    pub async fn count(&mut self, cx: &mut Context<Self>) -> Result<u8, SaveError> {
+    pub fn count(&mut self) -> u8 {
         self.1 += 1;
-        cx.save(&self.1).await.map(|()| self.1)
+        self.1
+    }
+
+    pub fn peek(&self) -> u8 {
+        self.1
     }
 
     pub async fn forget(&mut self, cx: &mut Context<Self>) -> Saved {
@@ -114,13 +118,13 @@ impl Bell {
     }
 
     pub async fn pass_ref(&mut self, to: ActorRef<Bell>, cx: &mut Context<Self>) -> Saved {
-        cx.save(&99)
-            .remind("ref", |me| me.pass_ref(to), Duration::ZERO)
-            .await
+        self.1 = 99;
+        cx.remind("ref", |me| me.pass_ref(to), Duration::ZERO).await
     }
 
     pub async fn set_many(&mut self, count: u64, bytes: u64, cx: &mut Context<Self>) -> Saved {
-        let (mut saving, text) = (cx.save(&99), "x".repeat(bytes as usize));
+        self.1 = 99;
+        let (mut saving, text) = (cx.save(&self.1), "x".repeat(bytes as usize));
         for name in 0..count {
             saving = saving.remind(&name.to_string(), |me| me.ring(&text), Duration::MAX);
         }
@@ -170,7 +174,7 @@ async fn reminders_come_in_order_and_leave_the_plain_state() {
     let bell = world
         .bell(&[("c", 5), ("b", 20), ("a", 20), ("d", 10), ("c", 30)])
         .await;
-    assert_eq!(bell.count().await, Ok(Ok(1)));
+    assert_eq!(bell.count().await, Ok(1));
     assert_eq!(world.pass(100).await, "d@10 b@20 a@20 c@30");
     assert_eq!(world.stored().await, Some(StoredState::of(&1u8)));
 }
@@ -187,14 +191,14 @@ async fn a_cancelled_reminder_does_not_run_although_it_was_due() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_successor_stays_and_done_removes_with_the_state() {
+async fn a_successor_stays_and_a_reminder_ends_with_the_write_of_its_turn() {
     let world = World::new();
     let bell = world.bell(&[("again", 1), ("once", 2)]).await;
     assert_eq!(
         world.pass(25).await,
         "again@1 once@2 next@7 again@11 again@21"
     );
-    assert_eq!(bell.count().await, Ok(Ok(2)));
+    assert_eq!(bell.count().await, Ok(2));
 }
 
 #[tokio::test(start_paused = true)]
@@ -207,7 +211,7 @@ async fn a_failed_reminder_comes_ever_later_up_to_an_hour_apart() {
         let times = (1..=12).map(|it| (1 << it) - 1).chain([7_695, 11_295]);
         let expected: Vec<_> = times.map(|at| format!("{name}@{at}")).collect();
         assert_eq!(world.pass(12_000).await, expected.join(" "));
-        assert_eq!(first.count().await.is_err(), name == "panic");
+        assert_eq!(first.peek().await.is_err(), name == "panic");
     }
 }
 
@@ -253,7 +257,7 @@ async fn an_idle_actor_ends_before_its_reminder_only_if_it_will_be_started_for_i
 async fn an_unreadable_reminder_is_kept_for_a_program_that_reads_it() {
     let world = World::new();
     let bell = world.bell(&[("a", 1)]).await;
-    assert_eq!(bell.count().await, Ok(Ok(1)));
+    assert_eq!(bell.count().await, Ok(1));
     world.system.terminate(&bell).await;
     let gong = Gong::spec(world.clone()).reminder_store(world.store.clone());
     let gong = world.system.spawn(gong).await.unwrap();
@@ -340,7 +344,7 @@ async fn the_packed_bytes_never_change_and_those_of_later_releases_are_kept() {
         StoredState::from_parts(Some(StoredState::of(&count)), Some(extras))
     };
     world.store.save(later(7, 1)).await.unwrap();
-    assert_eq!(world.bell(&[]).await.count().await, Ok(Ok(8)));
+    assert_eq!(world.bell(&[]).await.count().await, Ok(8));
     assert_eq!(world.stored().await, later(8, 1));
     world.store.save(later(7, 3)).await.unwrap();
     let refused = world.system.spawn(world.spec()).await.unwrap_err();
@@ -351,7 +355,7 @@ async fn the_packed_bytes_never_change_and_those_of_later_releases_are_kept() {
 async fn an_operator_can_list_and_cancel_the_reminders_of_a_stored_state() {
     let world = World::new();
     let bell = world.bell(&[("err", 1), ("b", 60)]).await;
-    assert_eq!(bell.count().await, Ok(Ok(1)));
+    assert_eq!(bell.count().await, Ok(1));
     assert_eq!(world.pass(4).await, "err@1 err@3");
     let stored = world.stored().await.unwrap();
     let facts = stored.reminder_facts();

@@ -19,21 +19,18 @@ pub struct Book {
 
 /// A state that only this module knows.
 #[message]
+#[derive(Default)]
 struct Private(u64);
 
 /// A public actor whose saved type is private.
 #[actor]
-pub struct Reserved(Private);
+pub struct Reserved(#[autosaved] Private);
 
 #[actor]
 impl Reserved {
     #[init]
-    async fn open(
-        #[saved] state: Option<Private>,
-        cx: &mut Context<Self>,
-    ) -> Result<Self, SaveError> {
-        let Private(starts) = state.unwrap_or(Private(0));
-        let state = Private(starts + 1);
+    async fn open(#[autosaved] state: Private, cx: &mut Context<Self>) -> Result<Self, SaveError> {
+        let state = Private(state.0 + 1);
         cx.save(&state).await?;
         Ok(Self(state))
     }
@@ -61,6 +58,7 @@ async fn a_start_can_save_and_fails_if_it_cannot() {
 /// Numbers invoices without gaps and duplicates.
 #[actor]
 pub struct Invoices {
+    #[autosaved]
     book: Book,
     prefix: String,
 }
@@ -68,19 +66,17 @@ pub struct Invoices {
 #[actor]
 impl Invoices {
     #[init]
-    fn open(prefix: String, #[saved] book: Option<Book>) -> Self {
-        let book = book.unwrap_or_default();
+    fn open(prefix: String, #[autosaved] book: Book) -> Self {
         Self { book, prefix }
     }
 
     /// Returns the number of an order's invoice.
-    pub async fn number(&mut self, order: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn number(&mut self, order: u64) -> Result<u64, SaveError> {
         if let Some(number) = self.book.orders.get(&order) {
             return Ok(*number);
         }
         self.book.last += 1;
         self.book.orders.insert(order, self.book.last);
-        cx.save(&self.book).await?;
         Ok(self.book.last)
     }
 
@@ -92,7 +88,7 @@ impl Invoices {
     }
 
     /// Returns the prefix and the last number.
-    pub fn last(&mut self) -> String {
+    pub fn last(&self) -> String {
         format!("{}{}", self.prefix, self.book.last)
     }
 }
@@ -128,8 +124,9 @@ async fn after_a_failed_save_the_actor_goes_on_from_the_last_saved_state() {
         let (failed, waiting) = tokio::join!(async { invoices.number(8).await }, async {
             invoices.last().await
         });
-        assert_eq!(failed, Ok(Err(SaveError::InDoubt)));
-        assert_eq!(waiting.as_deref(), Ok("A-1"));
+        assert_eq!(failed, Err(CallError::NotSaved(SaveError::InDoubt)));
+        assert!(waiting.is_err(), "it has seen the change that is lost");
+        assert_eq!(invoices.last().await.as_deref(), Ok("A-1"));
     }
     store.fail_all(None);
     assert_eq!(invoices.number(8).await, Ok(Ok(2)));
@@ -161,7 +158,8 @@ async fn a_save_that_is_dropped_before_its_end_reinitialises_the_actor() {
     let invoices = system.spawn(invoices().store(store.clone())).await;
     let invoices = invoices.expect("it starts");
     store.hold();
-    invoices.hurry().await.expect("it is handled");
+    invoices.hurry().await.expect_err("it is in doubt");
+    store.end_oldest(Err(SaveError::InDoubt)).await;
     assert_eq!(invoices.last().await.as_deref(), Ok("A-0"));
 }
 
@@ -218,23 +216,18 @@ impl From<u64> for Ledger {
 
 /// The next version of [`Invoices`].
 #[actor]
-pub struct Accounts(Ledger);
+pub struct Accounts(#[autosaved(from = Book, from = u64)] Ledger);
 
 #[actor]
 impl Accounts {
-    #[init]
-    fn open(#[saved(from = Book, from = u64)] ledger: Option<Ledger>) -> Self {
-        Self(ledger.unwrap_or_default())
-    }
-
     /// Returns the whole ledger.
     pub fn ledger(&self) -> Ledger {
         self.0.clone()
     }
 
-    /// Saves the ledger.
-    pub async fn save(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&self.0).await
+    /// Changes the ledger, so that it is saved.
+    pub fn pay(&mut self, order: u64) {
+        self.0.paid.insert(order);
     }
 }
 
@@ -249,9 +242,9 @@ async fn a_new_version_reads_what_the_versions_before_it_saved() {
 
     let new = system.spawn(Accounts::spec().store(store.clone())).await;
     let new = new.expect("it starts");
+    new.pay(8).await.expect("it is saved");
     let ledger = new.ledger().await.expect("it answers");
     assert_eq!((ledger.orders.len(), ledger.orders[&8].number), (2, 2));
-    assert_eq!(new.save().await, Ok(Ok(())));
 
     let again = system.spawn(Accounts::spec().store(store.clone())).await;
     assert_eq!(again.expect("it starts").ledger().await, Ok(ledger));

@@ -1,4 +1,4 @@
-//! The log names each method that may lose or double its work, and each pipe that is cut.
+//! The log names each method that may lose its work, and each pipe that is cut.
 
 use metrics_exporter_prometheus::PrometheusBuilder;
 use quorate::durable::MemoryStore;
@@ -9,25 +9,14 @@ use tokio::time::sleep;
 use tracing::Level;
 
 #[actor]
-struct Clerk(u32);
+struct Clerk(#[autosaved] u32);
 
 #[actor(name = "Clerk")]
 impl Clerk {
-    #[init]
-    fn open(#[saved] tries: Option<u32>) -> Self {
-        Self(tries.unwrap_or(0))
-    }
-
     pub async fn plan(&self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.remind("retry", |me| me.retry(), Duration::ZERO)
-            .remind("quick", |me| me.fetch(1), Duration::ZERO)
+        cx.remind("quick", |me| me.fetch(1), Duration::ZERO)
             .remind("slow", |me| me.fetch(1_000), Duration::ZERO)
             .await
-    }
-
-    pub fn retry(&mut self) -> Result<(), String> {
-        self.0 += 1;
-        (self.0 == 4).then_some(()).ok_or_else(String::new)
     }
 
     pub fn fetch(&self, seconds: u64, cx: &mut Context<Self>) {
@@ -41,8 +30,8 @@ impl Clerk {
 }
 
 #[test]
-fn kept_fields_open_work_and_a_cut_pipe_are_each_reported_once() {
-    if run_alone(kept_fields_open_work_and_a_cut_pipe_are_each_reported_once) {
+fn open_work_and_a_cut_pipe_are_each_reported_once() {
+    if run_alone(open_work_and_a_cut_pipe_are_each_reported_once) {
         return;
     }
     let metrics = PrometheusBuilder::new().install_recorder().unwrap();
@@ -55,15 +44,10 @@ fn kept_fields_open_work_and_a_cut_pipe_are_each_reported_once() {
             .unwrap();
         clerk.plan().await.unwrap().unwrap();
         sleep(Duration::from_mins(1)).await;
-        assert_eq!(clerk.tries().await, Ok(4));
         system.shutdown().await.unwrap();
     });
     let lines = log.take();
-    for words in [
-        ["`#[saved]` field", "retry"],
-        ["counts as handled", "fetch"],
-        ["was cut", "pipe"],
-    ] {
+    for words in [["counts as handled", "fetch"], ["was cut", "pipe"]] {
         let found = lines
             .iter()
             .filter(|line| words.iter().all(|it| line.contains(it)));
@@ -75,25 +59,10 @@ fn kept_fields_open_work_and_a_cut_pipe_are_each_reported_once() {
 
 #[actor]
 #[derive(Default)]
-struct Tags(#[saved] Vec<u8>);
+struct Tags(#[autosaved] Vec<u8>);
 
 #[actor(name = "Tags")]
 impl Tags {
-    pub async fn add(&mut self, saves: bool, cx: &mut Context<Self>) {
-        self.0.push(1);
-        if saves {
-            cx.save(&self.0).await.unwrap();
-        }
-    }
-
-    pub async fn erase(&mut self, clears: bool, stops: bool, cx: &mut Context<Self>) {
-        self.0.retain(|_| !clears);
-        cx.forget().await.unwrap();
-        if stops {
-            cx.stop();
-        }
-    }
-
     pub async fn plan(&self, cx: &mut Context<Self>) {
         let later = Duration::from_hours(1);
         cx.remind("tell", |me| me.tell(None), later).await.unwrap();
@@ -121,30 +90,6 @@ fn warnings_of(calls: impl AsyncFn(&ActorRef<Tags>)) -> Vec<String> {
         system.shutdown().await.unwrap();
     });
     log.take()
-}
-
-#[test]
-fn a_field_that_outlives_its_deletion_or_is_never_saved_is_reported_once() {
-    if run_alone(a_field_that_outlives_its_deletion_or_is_never_saved_is_reported_once) {
-        return;
-    }
-    let erase = |clears, stops| {
-        warnings_of(async |tags| {
-            tags.add(true).await.unwrap();
-            tags.erase(clears, stops).await.unwrap();
-        })
-    };
-    assert_eq!([erase(true, false), erase(false, true)], [[""; 0]; 2]);
-    let [kept] = erase(false, false).try_into().unwrap();
-    assert!(kept.contains("`forget`") && kept.contains("Tags"), "{kept}");
-
-    let add = |saves| warnings_of(async |tags| tags.add(saves).await.unwrap());
-    assert_eq!([add(true), warnings_of(async |_| {})], [[""; 0]; 2]);
-    let [lost] = add(false).try_into().unwrap();
-    assert!(
-        lost.contains("never saved") && lost.contains("Tags"),
-        "{lost}"
-    );
 }
 
 #[test]

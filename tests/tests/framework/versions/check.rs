@@ -114,6 +114,7 @@ fn a_run_fails_for_a_breaking_change() {
 struct Euros(u32);
 
 #[message]
+#[derive(Default)]
 struct Cents(u32);
 
 impl From<Euros> for Cents {
@@ -123,15 +124,10 @@ impl From<Euros> for Cents {
 }
 
 #[actor]
-struct Till;
+struct Till(#[autosaved(from = Euros)] Cents);
 
 #[actor]
-impl Till {
-    #[init]
-    fn open(#[saved(from = Euros)] _price: Option<Cents>) -> Self {
-        Self
-    }
-}
+impl Till {}
 
 #[test]
 fn a_from_that_has_the_present_structure_is_an_error() {

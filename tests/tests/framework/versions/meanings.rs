@@ -14,6 +14,7 @@ macro_rules! messages {
 messages! {
     struct First { limit: Option<u64> }
     struct Second { limit: Option<u64>, email: Option<String> }
+    #[derive(Default)]
     struct Third { ceiling: Option<u64>, email: Option<String> }
     struct Draft { limit: Option<u64>, #[ignorable] email: Option<String> }
     struct Firsts { all: BTreeSet<First> }
@@ -30,27 +31,22 @@ impl From<Second> for Third {
 }
 
 #[actor]
-struct Account(Option<Third>);
+struct Account(#[autosaved(from = Second)] Third);
 
 #[actor(name = "Account")]
 impl Account {
-    #[init]
-    fn open(#[saved(from = Second)] saved: Option<Third>) -> Self {
-        Self(saved)
-    }
-
     pub fn ceiling(&self, _address: Option<String>) -> Option<u64> {
-        self.0.as_ref()?.ceiling
+        self.0.ceiling
     }
 }
 
 #[actor]
-struct Keeper<T>(Option<T>);
+struct Keeper<T>(#[autosaved] Option<T>);
 
 #[actor(name = "Keeper")]
 impl<T: Message> Keeper<T> {
     #[init]
-    fn open(#[saved] saved: Option<T>) -> Self {
+    fn open(#[autosaved] saved: Option<T>) -> Self {
         Self(saved)
     }
 }

@@ -39,29 +39,21 @@ macro_rules! version {
             }
 
             #[actor(mailbox = 2)]
-            pub(super) struct Desk(Vec<Order>);
+            pub(super) struct Desk(#[autosaved] Vec<Order>);
 
             #[actor(name = "shop::Desk")]
             impl Desk {
-                #[init]
-                fn open(#[saved] orders: Option<Vec<Order>>) -> Self {
-                    Self(orders.unwrap_or_default())
-                }
-
-                pub(super) async fn take(&mut self, order: Order, cx: &mut Context<Self>) -> Order {
+                pub(super) fn take(&mut self, order: Order) -> Order {
                     self.0.push(order.clone());
-                    cx.save_with_reply(&self.0).await.unwrap();
                     order
                 }
 
-                pub(super) async fn take_from(
+                pub(super) fn take_from(
                     &mut self,
                     order: Order,
                     _desk: ActorRef<Desk>,
-                    cx: &mut Context<Self>,
                 ) {
                     self.0.push(order);
-                    cx.save(&self.0).await.unwrap();
                 }
 
                 pub(super) async fn take_later(&mut self, order: Order, cx: &mut Context<Self>) {

@@ -59,7 +59,7 @@ async fn each_version_repeats_the_call_of_each_other_at_each_other() {
 }
 
 #[tokio::test]
-async fn a_repetition_with_a_ref_and_without_a_saved_reply_is_recognised() {
+async fn a_repetition_with_a_ref_is_recognised() {
     let server = Server::start(new::Desk::spec(), &MemoryStore::default()).await;
     let (first, second) = (
         server.caller::<old::Desk>().await,
@@ -71,10 +71,7 @@ async fn a_repetition_with_a_ref_and_without_a_saved_reply_is_recognised() {
         .await
         .unwrap();
     let repeat = |order| second.take_from(order, second.clone()).once("a");
-    assert_eq!(
-        repeat(new::paid("tea")).await,
-        Err(CallError::AlreadyHandled)
-    );
+    assert_eq!(repeat(new::paid("tea")).await, Ok(()));
     assert_eq!(repeat(with_coupon("tea")).await, Err(CallError::KeyReused));
 }
 

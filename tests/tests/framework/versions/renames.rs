@@ -23,13 +23,12 @@ mod old {
 
     #[actor]
     #[derive(Default)]
-    pub(super) struct Desk(#[saved] Vec<Stage>);
+    pub(super) struct Desk(#[autosaved] Vec<Stage>);
 
     #[actor(name = "shop::Desk")]
     impl Desk {
-        pub(super) async fn put(&mut self, stage: Stage, cx: &mut Context<Self>) -> Vec<Stage> {
+        pub(super) fn put(&mut self, stage: Stage) -> Vec<Stage> {
             self.0.push(stage);
-            cx.save_with_reply(&self.0).await.unwrap();
             self.0.clone()
         }
 
@@ -53,14 +52,13 @@ enum Stage {
 
 #[actor]
 #[derive(Default)]
-struct Desk(#[saved] Vec<Stage>);
+struct Desk(#[autosaved] Vec<Stage>);
 
 #[actor(name = "shop::Desk")]
 impl Desk {
     #[was = "put"]
-    pub async fn add(&mut self, stage: Stage, cx: &mut Context<Self>) -> Vec<Stage> {
+    pub fn add(&mut self, stage: Stage) -> Vec<Stage> {
         self.0.push(stage);
-        cx.save_with_reply(&self.0).await.unwrap();
         self.0.clone()
     }
 
@@ -72,9 +70,9 @@ impl Desk {
     }
 
     #[was = "doubled"]
-    pub async fn r#yield(&mut self, cents: Result<u32, GaveUp>, cx: &mut Context<Self>) {
+    pub fn r#yield(&mut self, cents: Result<u32, GaveUp>) {
         let cents = cents.unwrap().into();
-        self.add(Stage::Paid { cents }, cx).await;
+        self.add(Stage::Paid { cents });
     }
 }
 
@@ -236,7 +234,7 @@ impl From<Euros> for Cents {
 
 #[actor]
 #[derive(Default)]
-struct Till(#[saved(from = Euros)] Cents);
+struct Till(#[autosaved(from = Euros)] Cents);
 
 #[actor]
 impl Till {
@@ -264,7 +262,7 @@ async fn a_wider_integer_does_not_skip_a_from() {
 async fn a_rollback_does_not_let_a_from_run_twice() {
     #[actor]
     #[derive(Default)]
-    struct OldTill(#[saved] Euros);
+    struct OldTill(#[autosaved] Euros);
     #[actor]
     impl OldTill {}
 

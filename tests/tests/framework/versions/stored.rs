@@ -129,6 +129,7 @@ fn a_field_can_go_only_after_a_version_of_its_own_actor_has_marked_it() {
 }
 
 #[message]
+#[derive(Default)]
 struct Items(Vec<String>);
 
 impl From<Vec<new::Order>> for Items {
@@ -139,15 +140,10 @@ impl From<Vec<new::Order>> for Items {
 
 /// A version whose state has nothing in common with the earlier ones.
 #[actor]
-pub(super) struct Rewritten(Items);
+pub(super) struct Rewritten(#[autosaved(from = Vec<new::Order>)] Items);
 
 #[actor(name = "shop::Desk")]
 impl Rewritten {
-    #[init]
-    fn open(#[saved(from = Vec<new::Order>)] items: Option<Items>) -> Self {
-        Self(items.unwrap())
-    }
-
     pub(super) fn items(&self) -> Vec<String> {
         self.0.0.clone()
     }
@@ -178,6 +174,7 @@ struct EurosWithNote {
 }
 
 #[message]
+#[derive(Default)]
 struct Cents {
     price: u64,
     currency: Option<String>,
@@ -193,15 +190,10 @@ impl From<EurosWithNote> for Cents {
 }
 
 #[actor]
-struct Till;
+struct Till(#[autosaved(from = EurosWithNote)] Cents);
 
 #[actor(name = "shop::Till")]
-impl Till {
-    #[init]
-    fn open(#[saved(from = EurosWithNote)] _cents: Option<Cents>) -> Self {
-        Self
-    }
-}
+impl Till {}
 
 #[test]
 fn an_old_state_never_skips_a_from_that_it_also_fits() {

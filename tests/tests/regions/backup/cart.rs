@@ -27,6 +27,7 @@ struct Contents {
 
 #[actor]
 pub(super) struct Cart {
+    #[autosaved]
     saved: Contents,
     argument: u32,
 }
@@ -34,8 +35,7 @@ pub(super) struct Cart {
 #[actor(name = "tests::Cart")]
 impl Cart {
     #[init]
-    fn open(argument: u32, #[saved] saved: Option<Contents>) -> Result<Self, String> {
-        let saved = saved.unwrap_or_default();
+    fn open(argument: u32, #[autosaved] saved: Contents) -> Result<Self, String> {
         if saved.items.contains(&POISON) {
             return Err("it is poisoned".to_owned());
         }
@@ -56,29 +56,21 @@ impl Cart {
     }
 
     /// Returns the new number of items.
-    pub async fn add(&mut self, item: u32, cx: &mut Context<Self>) -> Result<u32, String> {
+    pub fn add(&mut self, item: u32) -> Result<u32, String> {
         if self.saved.is_closed {
             return Err("it is closed".to_owned());
         }
         self.saved.items.push(item);
-        cx.save(&self.saved).await.map_err(|it| it.to_string())?;
         Ok(self.saved.items.len() as u32)
     }
 
-    /// As `add`, but an idempotency key is saved with the reply.
-    #[pipelined]
-    pub async fn buy(&mut self, item: u32, cx: &mut Context<Self>) -> Result<u32, String> {
-        self.add(item, cx).await
-    }
-
     /// A closed cart refuses items, so durable messages to it stay unsent.
-    pub async fn set_closed(&mut self, is_closed: bool, cx: &mut Context<Self>) {
+    pub fn set_closed(&mut self, is_closed: bool) {
         self.saved.is_closed = is_closed;
-        cx.save(&self.saved).await.unwrap();
     }
 
     pub async fn give(&mut self, to: ActorRef<Cart>, item: u32, cx: &mut Context<Self>) {
-        cx.save(&self.saved).send(to.add(item)).await.unwrap();
+        cx.send(to.add(item)).await.unwrap();
     }
 
     /// Adds an item here, and after a delay to another cart too.
@@ -89,7 +81,8 @@ impl Cart {
         delay: Duration,
         cx: &mut Context<Self>,
     ) {
-        self.add(item, cx).await.unwrap();
+        self.add(item).unwrap();
+        cx.save(&self.saved).await.unwrap();
         tokio::time::sleep(delay).await;
         to.add(item).await.unwrap().unwrap();
     }
@@ -113,8 +106,7 @@ impl Cart {
 
     /// Sets a reminder that adds an item, and has a name such as `add-7`.
     pub async fn plan(&mut self, item: u32, after: Duration, cx: &mut Context<Self>) {
-        cx.save(&self.saved)
-            .remind(&format!("add-{item}"), |me| me.add(item), after)
+        cx.remind(&format!("add-{item}"), |me| me.add(item), after)
             .await
             .unwrap();
     }
@@ -124,16 +116,14 @@ impl Cart {
     pub async fn fall_behind(&mut self, cx: &mut Context<Self>) {
         let now = cx.now();
         for (item, due) in (1..).zip([now - 2 * HOUR, now - HOUR / 2, now + HOUR]) {
-            cx.save(&self.saved)
-                .remind_at(&format!("add-{item}"), |me| me.add(item), due)
-                .await
-                .unwrap();
+            cx.remind_at(&format!("add-{item}"), |me| me.add(item), due)
+                .stage();
         }
+        cx.save(&self.saved).await.unwrap();
         std::future::pending::<()>().await;
     }
 
     /// Saves lines whose text is the number of this write. The width 0 removes them.
-    #[pipelined]
     pub async fn write(
         &mut self,
         lines: Vec<u32>,

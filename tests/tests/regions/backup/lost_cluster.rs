@@ -17,7 +17,7 @@ fn a_new_cluster_gets_the_states_tables_reminders_keys_and_messages_of_each_kind
         write(&world.cart("bob"), 2, 1).await;
         world.cart("bob").set_closed(true).await.unwrap();
         for cart in world.each_kind() {
-            assert_eq!(cart.buy(1).once("first").await, Ok(Ok(1)));
+            assert_eq!(cart.add(1).once("first").await, Ok(Ok(1)));
             add(&cart, 2).await;
             write(&cart, 20, 1_000).await;
             cart.plan(3, HOUR).await.unwrap();
@@ -79,7 +79,7 @@ fn a_new_cluster_gets_the_states_tables_reminders_keys_and_messages_of_each_kind
         assert_eq!(world.job("job").argument().await, Ok(7));
         assert_eq!(world.job("unsaved").argument().await, Ok(8));
         for cart in world.each_kind() {
-            assert_eq!(cart.buy(1).once("first").await, Ok(Ok(1)));
+            assert_eq!(cart.add(1).once("first").await, Ok(Ok(1)));
             assert_eq!(items(&cart).await, [1, 2]);
             assert_eq!(lines(&cart).await.len(), 20);
             assert!(cart.epoch().await.unwrap() > old_epoch.max(floor.cast_unsigned()));

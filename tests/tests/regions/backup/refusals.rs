@@ -9,15 +9,10 @@ use super::world::World;
 
 /// An actor that cannot read the state of a cart.
 #[actor]
-struct Note(String);
+struct Note(#[autosaved] String);
 
 #[actor]
 impl Note {
-    #[init]
-    fn open(#[saved] text: Option<String>) -> Self {
-        Self(text.unwrap_or_default())
-    }
-
     pub fn text(&self) -> String {
         self.0.clone()
     }

@@ -22,22 +22,16 @@ macro_rules! version {
             }
 
             #[actor]
-            pub(super) struct User(Profile);
+            pub(super) struct User(#[autosaved] Profile);
 
             #[actor(name = "tests::User")]
             impl User {
-                #[init]
-                fn open(#[saved] saved: Option<Profile>) -> Self {
-                    Self(saved.unwrap_or_default())
-                }
-
-                pub async fn set(&mut self, profile: Profile, cx: &mut Context<Self>) {
+                pub fn set(&mut self, profile: Profile) {
                     self.0 = profile;
-                    cx.save(&self.0).await.unwrap();
                 }
 
                 pub async fn put(&mut self, line: $line, cx: &mut Context<Self>) {
-                    cx.save(&self.0).put(LINES, &0, &line).await.unwrap();
+                    cx.put(LINES, &0, &line).await.unwrap();
                 }
 
                 pub async fn has_line(&self, cx: &mut Context<Self>) -> Result<bool, ReadError> {

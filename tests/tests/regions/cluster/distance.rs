@@ -19,24 +19,22 @@ static BROKEN_STARTS: AtomicU32 = AtomicU32::new(0);
 const ROUND_TRIP: Duration = Duration::from_millis(200);
 
 #[actor(mailbox = 8)]
-struct List(Vec<u32>);
+struct List(#[autosaved] Vec<u32>);
 
 #[actor]
 impl List {
     #[init]
-    fn open(#[saved] items: Option<Vec<u32>>, cx: &mut Context<Self>) -> Result<Self, String> {
+    fn open(#[autosaved] items: Vec<u32>, cx: &mut Context<Self>) -> Result<Self, String> {
         if cx.key() == Some("broken") {
             BROKEN_STARTS.fetch_add(1, Ordering::Relaxed);
             return Err("no such list".to_owned());
         }
-        Ok(Self(items.unwrap_or_default()))
+        Ok(Self(items))
     }
 
-    #[pipelined]
-    pub async fn push(&mut self, item: u32, cx: &mut Context<Self>) -> Result<u32, SaveError> {
+    pub fn push(&mut self, item: u32) -> u32 {
         self.0.push(item);
-        cx.save(&self.0).await?;
-        Ok(self.0.len() as u32)
+        self.0.len() as u32
     }
 
     pub fn items(&self) -> Vec<u32> {
@@ -131,7 +129,7 @@ fn the_first_calls_of_a_far_key_take_one_round_trip_and_keep_their_order() {
 }
 
 #[test]
-fn a_pipelined_save_does_not_wait_for_the_writes_before_it_and_outlives_its_node() {
+fn a_save_does_not_wait_for_the_writes_before_it_and_outlives_its_node() {
     simulate(async || {
         let cluster = cluster().await;
         let east = cluster.node("east", 0);

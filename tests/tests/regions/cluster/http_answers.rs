@@ -19,14 +19,13 @@ const DETAIL: &str = "/var/lib/shop";
 
 #[actor]
 #[derive(Default)]
-struct Till(#[saved] u64);
+struct Till(#[autosaved] u64);
 
 #[actor(name = "tests::answers::Till")]
 impl Till {
-    pub async fn add(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<(), HandlerError> {
+    pub fn add(&mut self, cents: u64) {
         assert!(cents > 0, "no cents in {DETAIL}");
         self.0 += cents;
-        Ok(cx.save(&self.0).await?)
     }
 }
 
@@ -86,7 +85,10 @@ async fn the_failure_of_a_store_stays_hidden_when_a_method_replies_with_it() {
     let till = system.spawn(spec).await.expect("it starts");
     std::fs::remove_dir_all(dir.path()).expect("our folder");
     std::fs::write(dir.path(), "").expect("a file in its place");
-    let error = till.add(1).await.expect("a reply").expect_err("it fails");
+    let Err(CallError::NotSaved(error)) = till.add(1).await else {
+        panic!("the save has not failed");
+    };
+    let error = HandlerError::from(error);
     std::fs::remove_file(dir.path()).expect("our file");
     assert!(error.to_string().contains("os error"), "{error}");
     let (status, text) = answer(error).await;

@@ -20,22 +20,19 @@ const SECRET: &str = "secret";
 const PAUSE: Duration = Duration::from_mins(6);
 
 #[actor]
-struct Note;
+struct Note(#[autosaved] String);
 
 #[actor]
 impl Note {
-    #[init]
-    fn open(#[saved] _text: Option<String>) -> Self {
-        Self
-    }
-
     pub async fn write(&mut self, text: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&text).await
+        self.0 = text;
+        cx.save(&self.0).await
     }
 
     pub async fn draft(&mut self, count: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
         let text = SECRET.repeat(100);
-        let saving = cx.save(&String::new());
+        self.0.clear();
+        let saving = cx.save(&self.0);
         (0..count)
             .fold(saving, |all, it| all.put(DRAFTS, &it, &text))
             .await

@@ -25,17 +25,13 @@ const ON_SMALL_VOLUME: [&str; 7] = [
 ];
 
 #[actor]
-struct File;
+struct File(#[autosaved] (u32, String));
 
 #[actor]
 impl File {
-    #[init]
-    fn open(#[saved] _text: Option<String>) -> Self {
-        Self
-    }
-
     pub async fn write(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&"x".repeat(FILE_BYTES)).await
+        self.0 = (self.0.0 + 1, "x".repeat(FILE_BYTES));
+        cx.save(&self.0).await
     }
 
     pub async fn put(&mut self, line: u8, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -81,7 +77,7 @@ async fn a_full_disk_refuses_saves_after_a_warning_loses_none_and_deletes_make_r
         let key = keys.len().to_string();
         match node.keyed(FILES).get(&key).write().timeout(PATIENCE).await {
             Ok(Ok(())) => keys.push(key),
-            Ok(Err(SaveError::Full)) => break,
+            Err(CallError::NotSaved(SaveError::Full)) => break,
             _ => {}
         }
         // A node looks at its disk from time to time. No real disk fills up within a second.
@@ -98,7 +94,11 @@ async fn a_full_disk_refuses_saves_after_a_warning_loses_none_and_deletes_make_r
     let files = node.keyed(FILES);
     for key in &keys {
         let text = until("a read", async || files.saved(key).await.ok()).await;
-        assert_eq!(text.map(|it: String| it.len()), Some(FILE_BYTES), "{key}");
+        assert_eq!(
+            text.map(|it: (u32, String)| it.1.len()),
+            Some(FILE_BYTES),
+            "{key}"
+        );
         until("a delete", async || files.forget(key).await.ok()).await;
     }
     let file = files.get("new");
@@ -130,7 +130,7 @@ async fn a_full_disk_takes_removals_and_the_delete_of_a_key_whose_save_is_stuck(
     let mut lines = 1..=u8::MAX;
     until("a refusal", async || {
         file.write().await.ok()?.ok()?;
-        (file.put(lines.next()?).await == Ok(Err(SaveError::Full))).then_some(())
+        (file.put(lines.next()?).await == Err(CallError::NotSaved(SaveError::Full))).then_some(())
     })
     .await;
     until("removals", async || file.remove_all().await.ok()?.ok()).await;
@@ -138,7 +138,8 @@ async fn a_full_disk_takes_removals_and_the_delete_of_a_key_whose_save_is_stuck(
 
     leave_free(16);
     until("a stuck save", async || {
-        file.write().timeout(PATIENCE).await.ok()?.err()
+        let error = file.write().timeout(PATIENCE).await.err()?;
+        matches!(error, CallError::NotSaved(_)).then_some(())
     })
     .await;
     until("a delete", async || files.forget("a").await.ok()).await;

@@ -21,12 +21,15 @@ const KEYS: u64 = 60;
 #[actor]
 pub struct Cart {
     node: String,
-    /// How often the cart was changed.
-    changes: u64,
+    #[autosaved]
+    saved: Saved,
+    /// The changes of this instance that are not saved.
+    scribbles: u64,
 }
 
 /// The saved part of a [`Cart`].
 #[message]
+#[derive(Default)]
 pub struct Saved {
     changes: u64,
     notes: Vec<u8>,
@@ -35,30 +38,34 @@ pub struct Saved {
 #[actor]
 impl Cart {
     #[init]
-    fn open(node: String, key: String, #[saved] saved: Option<Saved>) -> Result<Self, String> {
+    fn open(node: String, key: String, #[autosaved] saved: Saved) -> Result<Self, String> {
         assert_ne!(key, "panic", "no such customer");
         if key == "refused" {
             return Err("there is no such customer".to_owned());
         }
-        let changes = saved.map_or(0, |saved| saved.changes);
-        Ok(Self { node, changes })
+        Ok(Self {
+            node,
+            saved,
+            scribbles: 0,
+        })
     }
 
     /// Changes the cart. Returns the name of its node, and the number of changes.
     pub async fn change(&mut self, cx: &mut Context<Self>) -> Result<(String, u64), SaveError> {
-        self.changes += 1;
-        cx.save(&self.saved(0)).await?;
-        Ok((self.node.clone(), self.changes))
+        self.saved.changes += 1;
+        cx.save(&self.saved).await?;
+        Ok((self.node.clone(), self.changes()))
     }
 
     /// Saves notes of this length.
     pub async fn annotate(&mut self, bytes: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&self.saved(bytes)).await
+        self.saved.notes = vec![0; bytes as usize];
+        cx.save(&self.saved).await
     }
 
     /// Begins to save and does not wait for the end. Returns whether it was saved nevertheless.
     pub async fn drop_save(&mut self, cx: &mut Context<Self>) -> bool {
-        let mut saving = pin!(cx.save(&self.saved(0)));
+        let mut saving = pin!(cx.save(&self.saved));
         poll_fn(|task| {
             // Another cart's save at the same time may have included this one.
             Poll::Ready(saving.as_mut().poll(task).is_ready())
@@ -67,22 +74,13 @@ impl Cart {
     }
 
     /// Returns the number of changes since the start of this instance.
-    pub fn changes(&mut self) -> u64 {
-        self.changes
+    pub fn changes(&self) -> u64 {
+        self.saved.changes + self.scribbles
     }
 
     /// Changes the cart, and saves nothing.
     pub fn scribble(&mut self) {
-        self.changes += 100;
-    }
-}
-
-impl Cart {
-    fn saved(&self, bytes: u64) -> Saved {
-        Saved {
-            changes: self.changes,
-            notes: vec![0; bytes as usize],
-        }
+        self.scribbles += 100;
     }
 }
 

@@ -32,6 +32,7 @@ struct Shop {
 #[actor]
 struct Cart {
     key: String,
+    #[autosaved]
     text: String,
     shop: Arc<Shop>,
 }
@@ -39,13 +40,12 @@ struct Cart {
 #[actor]
 impl Cart {
     #[init]
-    fn open(key: String, shop: Arc<Shop>, #[saved] text: Option<String>) -> Result<Self, String> {
+    fn open(key: String, shop: Arc<Shop>, #[autosaved] text: String) -> Result<Self, String> {
         if key == "fragile" && shop.is_broken.load(SeqCst) {
             shop.failed_starts.fetch_add(1, SeqCst);
             return Err("it is broken".to_owned());
         }
         shop.awake.fetch_add(1, SeqCst);
-        let text = text.unwrap_or_default();
         Ok(Self { key, text, shop })
     }
 
@@ -73,7 +73,7 @@ impl Cart {
             .insert(self.key.clone());
     }
 
-    pub fn text(&mut self) -> String {
+    pub fn text(&self) -> String {
         self.text.clone()
     }
 
@@ -91,27 +91,17 @@ impl Drop for Cart {
 
 /// The cart of a program that has dropped the method `nudge`.
 #[actor]
-struct Silent;
+struct Silent(#[autosaved] String);
 
 #[actor]
-impl Silent {
-    #[init]
-    fn open(#[saved] _text: Option<String>) -> Self {
-        Self
-    }
-}
+impl Silent {}
 
 /// The cart of a program with another type of state.
 #[actor]
-struct Counted;
+struct Counted(#[autosaved] u64);
 
 #[actor]
-impl Counted {
-    #[init]
-    fn open(#[saved] _count: Option<u64>) -> Self {
-        Self
-    }
-}
+impl Counted {}
 
 /// Returns a program in which the region `west` only calls. Guests end soon, and live for 10 h.
 fn program(shop: &Arc<Shop>) -> impl Fn(ClusterBuilder) -> ClusterBuilder + use<> {

@@ -20,17 +20,13 @@ const ROUND_TRIPS: [(&str, &str, Duration); 3] = [
 ];
 
 #[actor]
-struct File;
+struct File(#[autosaved] String);
 
 #[actor]
 impl File {
-    #[init]
-    fn open(#[saved] _text: Option<String>) -> Self {
-        Self
-    }
-
     pub async fn write(&mut self, bytes: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&"x".repeat(bytes as usize)).done().await
+        self.0 = "x".repeat(bytes as usize);
+        cx.save(&self.0).await
     }
 }
 

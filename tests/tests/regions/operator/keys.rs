@@ -1,5 +1,6 @@
 //! The status names a key or a method that fails, and an operator mends one key by a command.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Condvar, Mutex};
 
 use quorate::prelude::*;
@@ -23,10 +24,12 @@ const FILE_VAR: &str = "TEST_FORGET_FILE";
 
 /// True while a handler is to block its thread.
 static BLOCKS: (Mutex<bool>, Condvar) = (Mutex::new(false), Condvar::new());
+static HAS_BLOCKED: AtomicBool = AtomicBool::new(false);
 
 /// Has a saved level, and counts the reads of each instance.
 #[actor]
 struct Lamp {
+    #[autosaved]
     level: u64,
     reads: u64,
 }
@@ -34,11 +37,10 @@ struct Lamp {
 #[actor(name = "tests::Lamp")]
 impl Lamp {
     #[init]
-    fn open(#[saved] level: Option<u64>, cx: &mut Context<Self>) -> Result<Self, String> {
+    fn open(#[autosaved] level: u64, cx: &mut Context<Self>) -> Result<Self, String> {
         if cx.key() == Some("broken") {
             return Err("no bulb\x1b[2J".to_owned());
         }
-        let level = level.unwrap_or_default();
         Ok(Self { level, reads: 0 })
     }
 
@@ -69,9 +71,9 @@ impl Lamp {
         panic!("level {} is too bright", self.level);
     }
 
-    /// Replies, and then does not yield while [`BLOCKS`] says so.
-    pub fn block(&mut self, reply: ReplyPort<u64>) {
-        reply.send(self.level);
+    /// Does not yield while [`BLOCKS`] says so.
+    pub fn block(&mut self) {
+        HAS_BLOCKED.store(true, Ordering::SeqCst);
         let blocks = BLOCKS.0.lock().unwrap();
         drop(BLOCKS.1.wait_timeout_while(blocks, PATIENCE, |it| *it));
     }
@@ -79,15 +81,10 @@ impl Lamp {
 
 /// The lamp of another program, whose state and whose `read` have other types.
 #[actor]
-struct OtherLamp(String);
+struct OtherLamp(#[autosaved] String);
 
 #[actor(name = "tests::Lamp")]
 impl OtherLamp {
-    #[init]
-    fn open(#[saved] colour: Option<String>) -> Self {
-        Self(colour.unwrap_or_default())
-    }
-
     pub fn read(&self) -> String {
         self.0.clone()
     }
@@ -273,7 +270,9 @@ async fn a_key_whose_handler_does_not_yield_is_refused_named_and_keeps_its_recor
     let lamp = node.keyed(LAMPS).get("ann");
     set(&lamp, "later").await;
     *BLOCKS.0.lock().unwrap() = true;
-    assert_eq!(lamp.block().timeout(PATIENCE).await, Ok(7));
+    lamp.block().cast().unwrap();
+    let has_blocked = async || HAS_BLOCKED.load(Ordering::SeqCst).then_some(());
+    until("the handler", has_blocked).await;
     for command in [
         "restart lamps ann",
         "cancel-reminder lamps ann later",

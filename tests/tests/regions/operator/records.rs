@@ -13,18 +13,12 @@ static NOTES: Name<Note> = Name::new("notes");
 const HOUR: Duration = Duration::from_hours(1);
 
 #[actor]
-struct Note(String);
+struct Note(#[autosaved] String);
 
 #[actor]
 impl Note {
-    #[init]
-    fn open(#[saved] text: Option<String>) -> Self {
-        Self(text.unwrap_or_default())
-    }
-
-    pub async fn write(&mut self, text: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn write(&mut self, text: String) {
         self.0 = text;
-        cx.save(&self.0).await
     }
 
     pub async fn set_alarm(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -54,10 +48,7 @@ async fn the_command_shows_amounts_late_reminders_keys_and_states() {
     until_it_says(node, "move-records notes --to regions", "are in regions").await;
     for key in ["ann", "bob", "viewed", "two\nlines"] {
         let note = node.keyed(NOTES).get(key);
-        until("a save", async || {
-            note.write("milk, tea".into()).await.ok()?.ok()
-        })
-        .await;
+        until("a save", async || note.write("milk, tea".into()).await.ok()).await;
     }
     let bob = node.keyed(NOTES).get("bob");
     until("a reminder", async || bob.set_alarm().await.ok()?.ok()).await;

@@ -24,19 +24,13 @@ const FILE_VAR: &str = "TEST_LOST_FILE";
 
 /// Counts, and saves.
 #[actor]
-struct Till(u64);
+struct Till(#[autosaved] u64);
 
 #[actor]
 impl Till {
-    #[init]
-    fn open(#[saved] count: Option<u64>) -> Self {
-        Self(count.unwrap_or_default())
-    }
-
-    pub async fn add(&mut self, more: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn add(&mut self, more: u64) -> u64 {
         self.0 += more;
-        cx.save_with_reply(&self.0).await?;
-        Ok(self.0)
+        self.0
     }
 }
 
@@ -150,7 +144,7 @@ async fn add(node: &Cluster, more: u64) -> [u64; 2] {
     {
         let adds = async || {
             let reply = till.add(more).once(key.clone()).await;
-            reply.inspect_err(|it| println!("{it}")).ok()?.ok()
+            reply.inspect_err(|it| println!("{it}")).ok()
         };
         *count = until("a saved count", adds).await;
     }

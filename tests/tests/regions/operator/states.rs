@@ -16,6 +16,7 @@ const TEXT: &str = "private \"é\"\n\0\x1b[2J\x7f\u{9b}\u{202e}";
 const TOKEN: &str = "sesame";
 
 #[message]
+#[derive(Default)]
 struct Entry {
     id: u64,
     text: String,
@@ -37,17 +38,12 @@ fn parsed(text: &str) -> Value {
 }
 
 #[actor]
-struct Diary(Entry);
+struct Diary(#[autosaved] Entry);
 
 #[actor]
 impl Diary {
-    #[init]
-    fn open(#[saved] saved: Option<Entry>) -> Self {
-        Self(saved.unwrap_or_else(entry))
-    }
-
-    pub async fn write(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&self.0).await
+    pub fn write(&mut self) {
+        self.0 = entry();
     }
 }
 
@@ -60,7 +56,7 @@ fn program(node: ClusterBuilder) -> ClusterBuilder {
 }
 
 async fn save(diary: &ActorRef<Diary>) {
-    until("a save", async || diary.write().await.ok()?.ok()).await;
+    until("a save", async || diary.write().await.ok()).await;
 }
 
 #[test]

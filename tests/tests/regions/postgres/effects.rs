@@ -14,7 +14,7 @@ static PAY: Effect<u32, u32> = Effect::new("pay");
 
 #[actor]
 #[derive(Default)]
-struct Payer(#[saved] Vec<u32>);
+struct Payer(#[autosaved] Vec<u32>);
 
 #[actor]
 impl Payer {
@@ -22,17 +22,12 @@ impl Payer {
     pub async fn buy(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         let payments = (0..100).map(|it| PAY.with(it).then(Self::paid));
         payments
-            .fold(cx.save_with_reply(&self.0), quorate::durable::Saving::run)
+            .fold(cx.save(&self.0), quorate::durable::Saving::run)
             .await
     }
 
-    pub async fn paid(
-        &mut self,
-        amount: Result<u32, GaveUp>,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn paid(&mut self, amount: Result<u32, GaveUp>) {
         self.0.extend(amount);
-        cx.save(&self.0).await
     }
 
     pub fn amounts(&self) -> Vec<u32> {

@@ -18,7 +18,7 @@ static NOTES: Table<u32, Vec<u8>> = Table::new("notes");
 
 #[actor(restart = transient)]
 struct Till {
-    #[saved]
+    #[autosaved]
     cents: u64,
     last_attempt: u32,
 }
@@ -26,15 +26,15 @@ struct Till {
 #[actor]
 impl Till {
     /// Gives the table rows, so that a read needs the server.
-    pub(super) async fn fill(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub(super) fn fill(&mut self, cx: &mut Context<Self>) {
         self.cents = 100;
-        cx.save(&self.cents).put(NOTES, &0, &vec![0; 5_000]).await
+        cx.put(NOTES, &0, &vec![0; 5_000]).stage();
     }
 
     pub(super) async fn credit(&mut self, cx: &mut Context<Self>) -> Result<(), HandlerError> {
         (self.cents, self.last_attempt) = (self.cents + 100, cx.attempt());
         cx.get(NOTES, &1).await?;
-        Ok(cx.save_with_reply(&self.cents).await?)
+        Ok(())
     }
 
     pub(super) async fn pay(
@@ -45,8 +45,8 @@ impl Till {
         cx.send(to.credit()).await
     }
 
-    pub(super) async fn close(&self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save_with_reply(&0).await?;
+    pub(super) fn close(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        self.cents = 0;
         cx.stop();
         Ok(())
     }
@@ -67,7 +67,7 @@ async fn till(server: &Server) -> (TestCluster, ActorRef<Till>) {
     let till = tills.get("ann");
     until("the first save", async || {
         drop(tills.start("ann", ()).await);
-        till.fill().await.ok()?.ok()
+        till.fill().await.ok()
     })
     .await;
     (cluster, till)

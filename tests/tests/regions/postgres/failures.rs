@@ -32,7 +32,7 @@ async fn confirmed_saves_outlive_failures_and_late_writes_change_nothing() {
     let doubt = async |key| {
         until("a write in doubt", async || {
             let saved = carts.get(key).add("poison".into()).await;
-            assert!(!matches!(saved, Ok(Ok(()))));
+            assert!(saved.is_err());
             proxy.is_holding().then_some(())
         })
         .await;

@@ -17,21 +17,15 @@ struct Contents {
 }
 
 #[actor]
-struct Basket(Contents);
+struct Basket(#[autosaved] Contents);
 
 #[actor]
 impl Basket {
-    #[init]
-    fn open(#[saved] saved: Option<Contents>) -> Self {
-        Self(saved.unwrap_or_default())
-    }
-
-    pub async fn fill(&mut self, note: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn fill(&mut self, note: String) {
         self.0 = Contents {
             cents: u64::MAX,
             note,
         };
-        cx.save(&self.0).await
     }
 }
 
@@ -47,7 +41,7 @@ async fn sql_finds_a_state_by_a_field_and_a_rejected_view_loses_no_save() {
     let node = cluster.node("east", 0);
     for (key, note) in [("ann", "a \"gift\""), ("bob", "soon"), ("bob", "a\0b")] {
         let basket = node.keyed(BASKETS).get(key);
-        until("a save", async || basket.fill(note.into()).await.ok()?.ok()).await;
+        until("a save", async || basket.fill(note.into()).await.ok()).await;
     }
     let gifts = r#"SELECT view->>'cents' FROM quorate_records WHERE view->>'note' = 'a "gift"'"#;
     assert_eq!(server.sql(gifts).await, [u64::MAX.to_string()]);

@@ -55,21 +55,15 @@ const ONE_NODE: [(&str, usize); 1] = [("east", 1)];
 
 /// The cart of one customer.
 #[actor]
-pub struct Cart(Vec<String>);
+pub struct Cart(#[autosaved] Vec<String>);
 
 #[actor]
 impl Cart {
-    #[init]
-    fn open(#[saved] items: Option<Vec<String>>) -> Self {
-        Self(items.unwrap_or_default())
-    }
-
     /// Adds an item unless the cart has it, so a call may be repeated.
-    pub async fn add(&mut self, item: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn add(&mut self, item: String) {
         if !self.0.contains(&item) {
             self.0.push(item);
         }
-        cx.save(&self.0).await
     }
 
     /// Adds a gift after a day.
@@ -128,16 +122,14 @@ async fn start(
 
 async fn add(node: &TestNode, key: &str, item: &str) {
     let cart = node.keyed(CARTS).get(key);
-    until("a save", async || cart.add(item.into()).await.ok()?.ok()).await;
+    until("a save", async || cart.add(item.into()).await.ok()).await;
 }
 
 /// Calls `add` once, and describes its failure.
 async fn try_add(node: &TestNode, key: &str, item: &str) -> Result<(), String> {
     let cart = node.keyed(CARTS).get(key);
-    match cart.add(item.into()).timeout(PATIENCE).await {
-        Ok(saved) => saved.map_err(|error| format!("{error:?}")),
-        Err(error) => Err(error.to_string()),
-    }
+    let added = cart.add(item.into()).timeout(PATIENCE).await;
+    added.map_err(|error| format!("{error:?}: {error}"))
 }
 
 /// Gives each cart its key as an item, all at once, so that saves share their batches.
@@ -145,7 +137,7 @@ async fn fill(node: &TestNode, keys: &[String]) {
     let mut saves = JoinSet::new();
     for key in keys {
         let (cart, key) = (node.keyed(CARTS).get(key), key.clone());
-        saves.spawn(async move { while !matches!(cart.add(key.clone()).await, Ok(Ok(()))) {} });
+        saves.spawn(async move { while cart.add(key.clone()).await.is_err() {} });
     }
     let saved = tokio::time::timeout(PATIENCE, saves.join_all());
     saved.await.expect("all are saved");
@@ -172,7 +164,7 @@ async fn assert_refused(node: &TestNode, key: &str, reason: &'static str) {
     let cart = node.keyed(CARTS).get(key);
     until(reason, async || {
         let saved = cart.add("refused".into()).await;
-        assert!(!matches!(saved, Ok(Ok(()))), "{reason}");
+        assert!(saved.is_err(), "{reason}");
         let (_, status) = quorate(node, "status").await;
         assert!(!format!("{saved:?} {status}").contains(server::PASSWORD));
         status.contains(reason).then_some(())

@@ -59,7 +59,7 @@ async fn actors_work_in_the_database_as_in_the_regions_and_sql_reads_them() {
     let children = node.supervisor(CHILDREN);
     until("a child", async || {
         drop(children.start("child", 7).await);
-        children.get("child").add("toy".into()).await.ok()?.ok()
+        children.get("child").add("toy".into()).await.ok()
     })
     .await;
     let name = "SELECT name FROM quorate_records WHERE key = 'child'";

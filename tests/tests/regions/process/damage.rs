@@ -20,14 +20,13 @@ const KEYS: u64 = 8;
 static TILLS: Name<Till> = Name::new("tills");
 
 #[actor]
-struct Till(#[saved] u64);
+struct Till(#[autosaved] u64);
 
 #[actor]
 impl Till {
-    pub async fn ring(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn ring(&mut self) -> u64 {
         self.0 += 1;
-        cx.save_with_reply(&self.0).await?;
-        Ok(self.0)
+        self.0
     }
 }
 
@@ -68,7 +67,7 @@ async fn each_of_three_voters_is_whole_again_without_an_operator_and_no_call_fai
         for number in (0..).take_while(|_| !is_over.get()) {
             let till = tills.get(&(number % KEYS).to_string());
             let reply = till.ring().timeout(PATIENCE).once(number.to_string()).await;
-            assert_eq!(reply, Ok(Ok(number / KEYS + 1)), "call {number}");
+            assert_eq!(reply, Ok(number / KEYS + 1), "call {number}");
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };

@@ -39,22 +39,23 @@ fn die() -> ! {
 
 /// Has a reminder. That of the key "bad" is fatal, and that of any other key takes a while.
 #[actor]
-struct Folder;
+struct Folder(#[autosaved] bool);
 
 #[actor]
 impl Folder {
     #[init]
-    fn open(#[saved] is_planned: Option<bool>, cx: &mut Context<Self>) -> Self {
-        if is_planned.is_some() && cx.key() == Some("bad") && case() == "init" {
+    fn open(#[autosaved] is_planned: bool, cx: &mut Context<Self>) -> Self {
+        if is_planned && cx.key() == Some("bad") && case() == "init" {
             die();
         }
-        Self
+        Self(is_planned)
     }
 
     pub async fn plan(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.stop();
         let after = Duration::from_secs(1);
-        cx.save(&true).remind("index", |me| me.index(), after).await
+        self.0 = true;
+        cx.remind("index", |me| me.index(), after).await
     }
 
     pub async fn index(&mut self, cx: &mut Context<Self>) {
@@ -84,18 +85,14 @@ impl Job {
 
 /// A singleton whose first tick is fatal, once it has been spoiled.
 #[actor]
-struct Importer(bool);
+struct Importer(#[autosaved] bool);
 
 #[actor]
 impl Importer {
-    #[init]
-    fn open(#[saved] is_spoiled: Option<bool>) -> Self {
-        Self(is_spoiled.is_some())
-    }
-
     pub async fn spoil(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.stop();
-        cx.save(&true).await
+        self.0 = true;
+        cx.save(&self.0).await
     }
 
     #[tick(every = "10ms")]

@@ -1,5 +1,7 @@
 //! Subscribers learn by a monitor that a failed save has made their publisher forget them.
 
+use std::sync::Mutex;
+
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 use tests::scripted_store::ScriptedStore;
@@ -12,28 +14,33 @@ static PLAIN: GroupName<Room> = GroupName::new("plain");
 
 /// Keeps its listeners outside of its saved state.
 #[actor]
-struct Room(Vec<ActorRef<Listener>>);
+struct Room(Mutex<Vec<ActorRef<Listener>>>, #[autosaved] ());
 
 #[actor]
 impl Room {
-    #[init]
-    fn open(#[saved] _history: Option<Vec<u8>>) -> Self {
-        Self(Vec::new())
-    }
-
-    pub fn subscribe(&mut self, listener: ActorRef<Listener>) {
-        if !self.0.contains(&listener) {
-            self.0.push(listener);
+    /// Takes `&self`, so that it saves nothing in a store that always fails.
+    pub fn subscribe(&self, listener: ActorRef<Listener>) {
+        let mut listeners = self.0.lock().unwrap();
+        if !listeners.contains(&listener) {
+            listeners.push(listener);
         }
     }
 
     pub fn listeners(&self) -> u64 {
-        self.0.len() as u64
+        self.0.lock().unwrap().len() as u64
     }
 
     pub async fn overflow(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.save(&vec![0_u8; 2 << 20]).await
+        // The store refuses the record, whose size is known only when it is written.
+        let text = "x".repeat(60_000);
+        for name in 0..20 {
+            cx.remind(&name.to_string(), |me| me.ignore(&text), Duration::MAX)
+                .stage();
+        }
+        cx.save(&self.1).await
     }
+
+    pub fn ignore(&self, _text: &str) {}
 }
 
 /// Subscribes as the page `saved-state` says, and counts the failed saves that it hears of.
@@ -106,7 +113,7 @@ fn monitors_on_all_nodes_hear_each_failed_save_of_a_plain_keyed_or_singleton_act
             }
             for room in &rooms {
                 assert_eq!(room.listeners().timeout(PATIENCE).await, Ok(2));
-                assert!(room.overflow().timeout(PATIENCE).await.unwrap().is_err());
+                assert_ne!(room.overflow().timeout(PATIENCE).await, Ok(Ok(())));
             }
         }
     });

@@ -39,15 +39,10 @@ impl Worker {
 
 /// Saves refs to workers.
 #[actor]
-struct Desk(Vec<ActorRef<Worker>>);
+struct Desk(#[autosaved] Vec<ActorRef<Worker>>);
 
 #[actor]
 impl Desk {
-    #[init]
-    fn open(#[saved] workers: Option<Vec<ActorRef<Worker>>>) -> Self {
-        Self(workers.unwrap_or_default())
-    }
-
     pub async fn hire(&mut self, workers: Vec<ActorRef<Worker>>, cx: &mut Context<Self>) -> bool {
         self.0 = workers;
         cx.save(&self.0).await.is_ok()

@@ -12,19 +12,13 @@ static JOBS: Name<ClusterSupervisor<Counter, ()>> = Name::new("jobs");
 static ALL: GroupName<Counter> = GroupName::new("all");
 
 #[actor]
-struct Counter(u64);
+struct Counter(#[autosaved] u64);
 
 #[actor]
 impl Counter {
-    #[init]
-    fn open(#[saved] count: Option<u64>) -> Self {
-        Self(count.unwrap_or(0))
-    }
-
-    pub async fn add(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn add(&mut self) -> u64 {
         self.0 += 1;
-        cx.save_with_reply(&self.0).await?;
-        Ok(self.0)
+        self.0
     }
 
     pub async fn close(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -62,13 +56,7 @@ impl Front {
         ];
         let mut counts = [0; 3];
         for (counter, count) in all.iter().zip(&mut counts) {
-            *count = counter
-                .add()
-                .once(&key)
-                .timeout(PATIENCE)
-                .await
-                .ok()?
-                .ok()?;
+            *count = counter.add().once(&key).timeout(PATIENCE).await.ok()?;
         }
         Some(counts)
     }

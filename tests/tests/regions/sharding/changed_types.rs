@@ -32,22 +32,21 @@ macro_rules! service {
             pub(super) enum Kind { $($variant)* #[default] Text }
 
             #[actor]
-            pub(super) struct Room(Vec<Post>);
+            pub(super) struct Room(#[autosaved] Vec<Post>);
 
             #[actor(name = "chat::Room")]
             impl Room {
                 #[init]
-                fn open(#[saved] posts: Option<Vec<Post>>) -> Self {
-                    Self(posts.unwrap_or_default())
+                fn open(#[autosaved] posts: Vec<Post>) -> Self {
+                    Self(posts)
                 }
 
-                pub(super) async fn say(
+                pub(super) fn say(
                     &mut self,
                     post: Post,
-                    cx: &mut Context<Self>,
-                ) -> Result<Post, SaveError> {
+                ) -> Post {
                     self.0.push(post.clone());
-                    cx.save_with_reply(&self.0).await.map(|()| post)
+                    post
                 }
 
                 pub(super) fn posts(&self) -> Vec<Post> {
@@ -80,7 +79,7 @@ macro_rules! service {
                 };
                 let all: Vec<_> = (0..=number).map(|it| post(&it.to_string())).collect();
                 let said = room.say(all[number].clone()).once(number.to_string()).await;
-                assert_eq!(said, Ok(Ok(all[number].clone())), "{key} from {}", node.name());
+                assert_eq!(said, Ok(all[number].clone()), "{key} from {}", node.name());
                 assert_eq!(room.posts().await, Ok(all), "{key} from {}", node.name());
             }
         }
@@ -212,7 +211,6 @@ fn after_a_rollback_a_state_with_a_new_part_is_reported_and_kept() {
             .get("threads")
             .say(answer.clone())
             .await
-            .unwrap()
             .unwrap();
         new::say(node, "plain", 0).await;
 

@@ -24,18 +24,12 @@ struct Page {
 }
 
 #[actor]
-struct Note(Page);
+struct Note(#[autosaved] Page);
 
 #[actor]
 impl Note {
-    #[init]
-    fn open(#[saved] page: Option<Page>) -> Self {
-        Self(page.unwrap_or_default())
-    }
-
-    pub async fn write(&mut self, page: Page, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn write(&mut self, page: Page) {
         self.0 = page;
-        cx.save(&self.0).await
     }
 
     pub fn page(&self) -> Page {
@@ -51,7 +45,7 @@ impl Note {
 async fn write(note: &ActorRef<Note>, text: &str, next: Option<ActorRef<Note>>) {
     let text = text.to_owned();
     let page = Page { text, next };
-    until("a save", async || note.write(page.clone()).await.ok()?.ok()).await;
+    until("a save", async || note.write(page.clone()).await.ok()).await;
 }
 
 /// Waits until the description of a note begins with these words.

@@ -53,6 +53,7 @@ struct Account {
     key: String,
     node: String,
     events: Events,
+    #[autosaved]
     cents: u64,
     /// The key that the `#[stopped]` hook calls.
     heir: Option<String>,
@@ -61,9 +62,9 @@ struct Account {
 #[actor]
 impl Account {
     #[init]
-    fn open(key: String, node: String, events: Events, #[saved] cents: Option<u64>) -> Self {
+    fn open(key: String, node: String, events: Events, #[autosaved] cents: u64) -> Self {
         events.note(format!("{key} starts"));
-        let (cents, heir) = (cents.unwrap_or(0), None);
+        let heir = None;
         Self {
             key,
             node,
@@ -78,19 +79,18 @@ impl Account {
         (self.node.clone(), cx.epoch())
     }
 
-    pub async fn credit(&mut self, cx: &mut Context<Self>) -> u64 {
+    pub fn credit(&mut self) -> u64 {
         self.cents += 1;
-        cx.save(&self.cents).await.expect("it is saved");
         self.cents
     }
 
     /// Credits a keyed account.
-    pub async fn pay(&mut self, to: String, cx: &mut Context<Self>) -> u64 {
+    pub async fn pay(&self, to: String, cx: &mut Context<Self>) -> u64 {
         credit(&cx.keyed(ACCOUNTS).get(&to)).await
     }
 
     /// Waits for the event `go`, and then uses the keyed account `to` in every way.
-    pub async fn pay_later(&mut self, to: String, cx: &mut Context<Self>) -> Option<u64> {
+    pub async fn pay_later(&self, to: String, cx: &mut Context<Self>) -> Option<u64> {
         self.wait().await;
         let accounts = cx.keyed(ACCOUNTS);
         credit(&accounts.get(&to)).await;
@@ -105,25 +105,25 @@ impl Account {
     }
 
     /// Waits for the event `go`, and then credits a child.
-    pub async fn pay_child_later(&mut self, to: String, cx: &mut Context<Self>) -> u64 {
+    pub async fn pay_child_later(&self, to: String, cx: &mut Context<Self>) -> u64 {
         self.wait().await;
         credit(&cx.supervisor(JOBS).get(&to)).await
     }
 
     /// Takes longer than a shard waits before it serves the actors that stop.
-    pub async fn work(&mut self) {
+    pub async fn work(&self) {
         self.events.note(format!("{} works", self.key));
         tokio::time::sleep(Duration::from_millis(1_200)).await;
     }
 
     /// Calls [`work`](Self::work) of another account.
-    pub async fn employ(&mut self, worker: ActorRef<Account>) -> Result<(), String> {
+    pub async fn employ(&self, worker: ActorRef<Account>) -> Result<(), String> {
         let worked = worker.work().timeout(PATIENCE).await;
         worked.map_err(|error| error.to_string())
     }
 
     /// Waits for the event `go`.
-    pub async fn wait(&mut self) {
+    pub async fn wait(&self) {
         self.events.note(format!("{} waits", self.key));
         self.events.until("go").await;
     }
@@ -141,7 +141,7 @@ impl Account {
     }
 
     #[stopped]
-    async fn stopped(&mut self, cx: &mut Context<Self>) {
+    async fn stopped(&self, cx: &mut Context<Self>) {
         self.events.note(format!("{} stops", self.key));
         if let Some(heir) = &self.heir {
             let heir = cx.keyed(ACCOUNTS).get(heir);

@@ -30,18 +30,14 @@ pub struct Feed {
 pub struct Importer {
     node: String,
     url: String,
+    #[autosaved]
     items: u64,
 }
 
 #[actor]
 impl Importer {
     #[init]
-    fn open(
-        node: String,
-        id: String,
-        feed: Feed,
-        #[saved] items: Option<u64>,
-    ) -> Result<Self, String> {
+    fn open(node: String, id: String, feed: Feed, #[autosaved] items: u64) -> Result<Self, String> {
         if feed.url.is_empty() {
             return Err("it has no address".to_owned());
         }
@@ -53,15 +49,14 @@ impl Importer {
         Ok(Self {
             node,
             url: feed.url,
-            items: items.unwrap_or(0),
+            items,
         })
     }
 
     /// Imports an item. Returns the number of all items.
-    pub async fn import(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn import(&mut self) -> u64 {
         self.items += 1;
-        cx.save(&self.items).await?;
-        Ok(self.items)
+        self.items
     }
 
     /// Returns the node and the address of the feed.
@@ -122,7 +117,7 @@ fn children_run_on_with_their_state_when_nodes_are_lost_and_leave() {
         let ids: Vec<_> = (0..FEEDS).map(|number| format!("feed-{number}")).collect();
         for id in &ids {
             let importer = importers.start(id, feed_of(id)).await.expect("it starts");
-            let imported = until("an import", async || importer.import().await.ok()?.ok()).await;
+            let imported = until("an import", async || importer.import().await.ok()).await;
             assert_eq!(imported, 1);
         }
         let leads_at_once = async |attempt: usize| {
@@ -164,7 +159,7 @@ fn children_run_on_with_their_state_when_nodes_are_lost_and_leave() {
             let importer = importers.get(id);
             let (_, url) = until("an answer", async || importer.describe().await.ok()).await;
             assert_eq!(url, format!("https://{id}.test"));
-            let imported = until("an import", async || importer.import().await.ok()?.ok()).await;
+            let imported = until("an import", async || importer.import().await.ok()).await;
             assert!(imported >= 2, "{id} has lost its state");
         }
     });
@@ -198,7 +193,7 @@ fn an_id_is_started_once_and_can_be_used_again_after_its_end() {
                 }
                 both => panic!("{both:?}"),
             };
-            assert_eq!(importer.import().await, Ok(Ok(1)));
+            assert_eq!(importer.import().await, Ok(1));
             if id == "feed-a" {
                 other.stop(id).await.expect("it is stopped");
             } else {
@@ -212,7 +207,7 @@ fn an_id_is_started_once_and_can_be_used_again_after_its_end() {
 
             // The new child begins without the state of the old one.
             let importer = one.start(id, feed_of(id)).await.expect("it starts again");
-            assert_eq!(importer.import().await, Ok(Ok(1)));
+            assert_eq!(importer.import().await, Ok(1));
             one.stop(id).await.expect("it is stopped");
         }
     });

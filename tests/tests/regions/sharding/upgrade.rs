@@ -27,22 +27,13 @@ macro_rules! version {
                 Name::new("importers");
 
             #[actor]
-            pub(super) struct Cart($number);
+            pub(super) struct Cart(#[autosaved(from = Older)] $number);
 
             #[actor]
             impl Cart {
-                #[init]
-                fn open(#[saved(from = Older)] items: Option<$number>) -> Self {
-                    Self(items.unwrap_or_default())
-                }
-
                 /// Returns the number of items, and the cart's node.
-                pub(super) async fn add(
-                    &mut self,
-                    cx: &mut Context<Self>,
-                ) -> Option<(u64, String)> {
+                pub(super) fn add(&mut self, cx: &mut Context<Self>) -> Option<(u64, String)> {
                     self.0 += $number::from(true);
-                    cx.save(&self.0).await.ok()?;
                     Some((
                         f64::from(self.0) as u64,
                         cx.system().node().name.to_string(),
@@ -51,24 +42,19 @@ macro_rules! version {
             }
 
             #[actor]
-            pub(super) struct Importer($number, u64);
+            pub(super) struct Importer($number, #[autosaved] u64);
 
             #[actor]
             impl Importer {
                 #[init]
-                fn open(feed: $number, #[saved] position: Option<u64>) -> Result<Self, String> {
-                    let importer =
-                        (f64::from(feed) > 0.0).then(|| Self(feed, position.unwrap_or(0)));
+                fn open(feed: $number, #[autosaved] position: u64) -> Result<Self, String> {
+                    let importer = (f64::from(feed) > 0.0).then(|| Self(feed, position));
                     importer.ok_or_else(|| "there is no feed 0".to_owned())
                 }
 
                 /// Returns the feed and the position.
-                pub(super) async fn import(
-                    &mut self,
-                    cx: &mut Context<Self>,
-                ) -> Option<(u64, u64)> {
+                pub(super) fn import(&mut self) -> Option<(u64, u64)> {
                     self.1 += 1;
-                    cx.save(&self.1).await.ok()?;
                     Some((f64::from(self.0) as u64, self.1))
                 }
             }

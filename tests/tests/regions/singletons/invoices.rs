@@ -28,17 +28,12 @@ pub struct Book {
 
 /// Numbers invoices.
 #[actor]
-pub struct Invoices(Book);
+pub struct Invoices(#[autosaved] Book);
 
 #[actor]
 impl Invoices {
-    #[init]
-    fn open(#[saved] book: Option<Book>) -> Self {
-        Self(book.unwrap_or_default())
-    }
-
     /// Returns the number of an order's invoice.
-    pub async fn number(&mut self, order: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn number(&mut self, order: u64) -> Result<u64, SaveError> {
         let Self(book) = self;
         if let Some((_, number)) = book.orders.iter().find(|(known, _)| *known == order) {
             return Ok(*number);
@@ -46,7 +41,6 @@ impl Invoices {
         book.last += 1;
         book.orders.push((order, book.last));
         book.orders.drain(..book.orders.len().saturating_sub(100));
-        cx.save(&self.0).await?;
         Ok(self.0.last)
     }
 }

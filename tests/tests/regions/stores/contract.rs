@@ -15,11 +15,11 @@ const MINUTE: Duration = Duration::from_mins(1);
 
 pub(crate) async fn a_state_outlives_its_actor_until_it_is_forgotten(site: &Site) {
     let enter = async || site.room().await.enter().timeout(PATIENCE).await;
-    assert_eq!((enter().await, enter().await), (Ok(Ok(1)), Ok(Ok(2))));
+    assert_eq!((enter().await, enter().await), (Ok(1), Ok(2)));
     assert!(site.room().await.panic().await.is_err());
-    assert_eq!(enter().await, Ok(Ok(3)));
+    assert_eq!(enter().await, Ok(3));
     site.crash(Duration::ZERO).await;
-    assert_eq!(enter().await, Ok(Ok(4)));
+    assert_eq!(enter().await, Ok(4));
 
     site.run(|cx| Box::pin(async { cx.forget().await.unwrap() }))
         .await;
@@ -69,21 +69,26 @@ pub(crate) async fn entries_outlive_their_actor_until_it_forgets_them(site: &Sit
 
 pub(crate) async fn a_key_a_value_and_a_save_have_bounds(site: &Site) {
     const NAMED: Table<Vec<u8>, u8> = Table::new("named");
-    site.run(|cx| {
+    for (count, bytes, limit) in [(1, 128 << 10, 128 << 10), (3, 100_000, 256 << 10)] {
+        let refused = site.try_run(move |cx| {
+            Box::pin(async move {
+                for key in 0..count {
+                    cx.put(BOOKS, &key, &vec![1; bytes]).stage();
+                }
+            })
+        });
+        let too_large = CallError::NotSaved(SaveError::TooLarge(limit));
+        assert_eq!(refused.await, Err(too_large));
+    }
+    let refused = site.try_run(|cx| {
         Box::pin(async {
-            let refused = cx.put(BOOKS, &1, &vec![1; 128 << 10]).await;
-            assert_eq!(refused, Err(SaveError::TooLarge(128 << 10)));
-            let large = vec![1; 100_000];
-            let saving = cx.put(BOOKS, &1, &large).put(BOOKS, &2, &large);
-            let refused = saving.put(BOOKS, &3, &large).await;
-            assert_eq!(refused, Err(SaveError::TooLarge(256 << 10)));
-            let refused = cx.put(NAMED, &vec![1; 600], &1).await.unwrap_err();
-            assert!(refused.to_string().contains("longer than 256 bytes"));
+            cx.put(NAMED, &vec![1; 600], &1).stage();
             // T1: nothing is saved after a failure.
-            assert_eq!(cx.put(NAMED, &vec![], &1).await, Err(SaveError::InDoubt));
+            cx.put(NAMED, &vec![], &1).await.unwrap_err();
         })
-    })
-    .await;
+    });
+    let refused = refused.await.unwrap_err().to_string();
+    assert!(refused.contains("longer than 256 bytes"), "{refused}");
     site.until_empty().await;
     site.run(|cx| {
         Box::pin(async {
@@ -102,17 +107,12 @@ pub(crate) async fn a_key_a_value_and_a_save_have_bounds(site: &Site) {
 
 pub(crate) async fn a_record_has_a_bound_only_in_the_stores_of_the_cluster(site: &Site) {
     let fits = site.is_store_in_spec();
-    site.run(move |cx| {
-        Box::pin(async move {
-            let (mut saving, text) = (cx.save(&7), "x".repeat(60_000));
-            for name in 0..18 {
-                saving = saving.remind(&name.to_string(), |me| me.ignore(&text), HOUR);
-            }
-            let too_large = SaveError::TooLarge(1 << 20);
-            assert_eq!(saving.await.err(), (!fits).then_some(too_large));
-        })
-    })
-    .await;
+    let saved = site.room().await.overflow().timeout(PATIENCE).await;
+    // A child's record also has its arguments, which leave it a few bytes less.
+    match saved {
+        Err(CallError::NotSaved(SaveError::TooLarge(1_048_500..=1_048_576))) => assert!(!fits),
+        saved => assert_eq!((saved, fits), (Ok(()), true)),
+    }
     site.crash(Duration::ZERO).await;
     let visits = site.room().await.visits().await;
     assert_eq!(visits, Ok(if fits { 7 } else { 0 }));
@@ -121,13 +121,13 @@ pub(crate) async fn a_record_has_a_bound_only_in_the_stores_of_the_cluster(site:
 pub(crate) async fn a_repetition_gets_the_first_reply_also_from_a_later_instance(site: &Site) {
     let room = site.room().await;
     let twice = tokio::join!(room.enter().once("a"), room.enter().once("a"));
-    assert_eq!(twice, (Ok(Ok(1)), Ok(Ok(1))));
+    assert_eq!(twice, (Ok(1), Ok(1)));
     assert_eq!(room.visits().once("look").await, Ok(1));
-    assert_eq!(room.enter().await, Ok(Ok(2)));
+    assert_eq!(room.enter().await, Ok(2));
 
     site.crash(Duration::ZERO).await;
     let room = site.room().await;
-    assert_eq!(room.enter().once("a").await, Ok(Ok(1)));
+    assert_eq!(room.enter().once("a").await, Ok(1));
     assert_eq!(room.visits().once("look").await, Ok(1));
     assert_eq!(room.visits().await, Ok(2));
 }

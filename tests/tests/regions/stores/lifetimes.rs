@@ -20,7 +20,7 @@ async fn pass_stopped(site: &Site, time: Duration) -> KeyedActors<Room> {
 }
 
 async fn visit(rooms: &KeyedActors<Room>, key: &str) {
-    assert_eq!(rooms.get(key).enter().timeout(PATIENCE).await, Ok(Ok(1)));
+    assert_eq!(rooms.get(key).enter().timeout(PATIENCE).await, Ok(1));
 }
 
 async fn visits(rooms: &KeyedActors<Room>, key: &str) -> u32 {
@@ -82,7 +82,7 @@ pub(crate) async fn a_state_ends_at_its_lifetime_unless_its_actor_runs_and_idemp
     let visit_once = async |rooms: &KeyedActors<Room>, key: &str| {
         let room = rooms.get(key);
         let reply = room.enter().once("first").timeout(PATIENCE).await;
-        assert_eq!(reply, Ok(Ok(1)));
+        assert_eq!(reply, Ok(1));
     };
     let keys = ["nearby", "read", "running", "started"];
     for key in keys {

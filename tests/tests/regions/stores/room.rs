@@ -32,13 +32,13 @@ pub struct Probe {
 
 /// A chat room that counts its visits.
 #[actor]
-pub struct Room(u32, Probe);
+pub struct Room(#[autosaved] u32, Probe);
 
 #[actor]
 impl Room {
     #[init]
-    fn open(probe: Probe, #[saved] visits: Option<u32>) -> Self {
-        Self(visits.unwrap_or_default(), probe)
+    fn open(probe: Probe, #[autosaved] visits: u32) -> Self {
+        Self(visits, probe)
     }
 
     /// Saves lines that have their numbers as text. The width 0 removes them.
@@ -75,11 +75,9 @@ impl Room {
     }
 
     /// Returns the number of this visit.
-    #[pipelined]
-    pub async fn visit(&mut self, cx: &mut Context<Self>) -> Result<u32, SaveError> {
+    pub fn visit(&mut self) -> u32 {
         self.0 += 1;
-        cx.save(&self.0).await?;
-        Ok(self.0)
+        self.0
     }
 
     /// Forgets the lines and the visits.
@@ -89,9 +87,19 @@ impl Room {
     }
 
     /// Counts a visit as `visit` does, but waits for its save.
-    pub async fn enter(&mut self, cx: &mut Context<Self>) -> Result<u32, SaveError> {
+    pub fn enter(&mut self) -> u32 {
         self.0 += 1;
-        cx.save_with_reply(&self.0).await.map(|()| self.0)
+        self.0
+    }
+
+    /// Sets seven visits, and reminders of more than 1 MiB.
+    pub fn overflow(&mut self, cx: &mut Context<Self>) {
+        let (text, hour) = ("x".repeat(60_000), Duration::from_hours(1));
+        self.0 = 7;
+        for name in 0..18 {
+            cx.remind(&name.to_string(), |me| me.ignore(&text), hour)
+                .stage();
+        }
     }
 
     /// Returns the number of visits.
@@ -100,13 +108,12 @@ impl Room {
     }
 
     /// Appends a digit to the number of visits, which so shows the order of the messages.
-    pub async fn hear(&mut self, digit: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub async fn hear(&mut self, digit: u32) {
         self.1.heard.add(digit);
         if self.1.hangs.load(SeqCst) {
             std::future::pending::<()>().await;
         }
         self.0 = self.0 * 10 + digit;
-        cx.save(&self.0).done().await
     }
 
     /// Runs the script that the test has left in the probe.
@@ -169,13 +176,7 @@ pub(crate) async fn visit(room: &ActorRef<Room>, keys: Range<u32>) -> u32 {
         let mut calls = JoinSet::new();
         for key in part {
             let (room, key) = (room.clone(), key.to_string());
-            calls.spawn(async move {
-                room.visit()
-                    .once(key)
-                    .await
-                    .expect("a reply")
-                    .expect("a save")
-            });
+            calls.spawn(async move { room.visit().once(key).await.expect("a reply") });
         }
         visits.extend(calls.join_all().await);
     }

@@ -165,8 +165,15 @@ impl Site {
         &self,
         script: impl FnOnce(&mut Context<Room>) -> BoxFuture<'_, ()> + Send + 'static,
     ) {
+        self.try_run(script).await.expect("the script succeeds");
+    }
+
+    /// Runs a script whose turn may fail.
+    pub(super) async fn try_run(
+        &self,
+        script: impl FnOnce(&mut Context<Room>) -> BoxFuture<'_, ()> + Send + 'static,
+    ) -> Result<(), CallError> {
         self.probe.scripts.add(Box::new(script) as Script);
-        let ran = self.room().await.run().timeout(PATIENCE).await;
-        ran.expect("the script succeeds");
+        self.room().await.run().timeout(PATIENCE).await
     }
 }

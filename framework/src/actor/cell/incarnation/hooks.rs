@@ -1,17 +1,13 @@
 //! Begins the work that the inner [message loop](super::message_loop) does not do itself: hooks,
-//! calls with an idempotency key, pipelined methods, and the end of the actor.
+//! the turns of an actor with a store, and the end of the actor.
 
 use super::timers::Timers;
 use super::{Exit, Runner, start};
 use crate::actor::Actor;
-use crate::actor::any_actor::any_actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::cell::state::{ActorState, StateGuard, TimeSlice};
+use crate::actor::cell::state::{StateGuard, TimeSlice};
 use crate::actor::context::AfterSave;
-use crate::actor::durable::autosave::{self, Hook};
-use crate::actor::durable::{check_forgotten, once, pipeline, reminders};
-use crate::actor::handler::run_method;
-use crate::actor::start::watch;
+use crate::actor::handler::Hook;
 use crate::header::exit::ExitReason;
 use crate::header::signals::Signal;
 use crate::runtime::mailbox::MessageNode;
@@ -29,9 +25,9 @@ pub(super) enum Next<A: Actor> {
     /// reminders.
     AfterSave,
     /// Wait until the gate, the queue of outputs that wait for their saves, lets the next method or
-    /// hook begin. `is_pipelined` says whether that is a pipelined method.
+    /// hook begin. `is_message` says whether that is a method.
     Gate {
-        is_pipelined: bool,
+        is_message: bool,
     },
     Continue,
     Tick(usize),
@@ -57,53 +53,35 @@ pub(super) fn begin_hook<A: Actor>(
             return Err(Exit::Ended(ExitReason::LeaseExpired));
         }
         Next::Idle => return Err(Exit::Idle),
-        Next::AfterSave if state.get().cx.must_reinitialise() => {
+        Next::AfterSave if state.get().cx.after_save >= AfterSave::Renew => {
             let start = runner.cell.start_fn(false);
             state.begin_handler(|actor, cx| {
                 PooledFuture::new(start::reinitialise(start, actor, cx))
             });
         }
         Next::AfterSave => {
-            let ActorState { actor, cx } = state.get();
+            let cx = &mut state.get().cx;
             cx.after_save = AfterSave::Nothing;
-            check_forgotten(actor, cx);
             Timers::set_alarm(&mut notes.timers, cx.durable().and_then(|it| it.alarm()));
         }
-        Next::Gate { is_pipelined } => {
-            if A::HAS_PIPELINED
+        Next::Gate { is_message } => {
+            if A::IS_AUTOSAVED
                 && let Some(pipeline) = state.get().cx.pipeline().cloned()
             {
                 // The result is dropped, because the next pass of the loop checks for a failed
                 // save.
-                let ready = async move { drop(pipeline.ready(is_pipelined).await) };
+                let ready = async move { drop(pipeline.ready(is_message).await) };
                 state.begin_handler(|_, _| PooledFuture::new(ready));
             }
         }
         Next::Reminder => {
-            state.begin_handler(|actor, cx| {
-                pipeline::hook(cx, |cx| reminders::deliver(any_actor(actor, cx, None)))
-            });
+            state.begin_handler(|actor, cx| cx.reminder_turn(actor));
         }
-        Next::Continue if A::IS_AUTOSAVED => begin_autosaved(state, Hook::Continued),
-        Next::Continue => {
-            state.begin_handler(|actor, cx| {
-                pipeline::hook(cx, |cx| watch::hook(cx, |cx| actor.continued(cx)))
-            });
-        }
-        Next::Tick(_) if const { A::TICKS.is_empty() } => {}
-        Next::Tick(index) if A::IS_AUTOSAVED => begin_autosaved(state, Hook::Tick(index)),
-        Next::Tick(index) => {
-            state.begin_handler(|actor, cx| {
-                pipeline::hook(cx, move |cx| watch::hook(cx, |cx| actor.tick(index, cx)))
-            });
-        }
+        Next::Continue => begin(state, Hook::Continued),
+        Next::Tick(index) => begin(state, Hook::Tick(index)),
         Next::Item(item) => match item.into_inner() {
             Item::Down(down) if state.get().cx.take_monitor(down.monitor) => {
-                if A::IS_AUTOSAVED {
-                    begin_autosaved(state, Hook::Down(*down));
-                } else {
-                    state.begin_handler(|actor, cx| PooledFuture::new(actor.down(*down, cx)));
-                }
+                begin(state, Hook::Down(down));
             }
             Item::Exit(signal) => {
                 let cx = &mut state.get().cx;
@@ -111,37 +89,15 @@ pub(super) fn begin_hook<A: Actor>(
                     .code()
                     .exit_signal(*signal, cx.traps_exits(), cx.any());
                 if let Some(info) = info.map_err(Exit::Ended)? {
-                    if A::IS_AUTOSAVED {
-                        begin_autosaved(state, Hook::Info(info));
-                    } else {
-                        state.begin_handler(|actor, cx| PooledFuture::new(actor.info(info, cx)));
-                    }
+                    begin(state, Hook::Info(info));
                 }
             }
-            // Only calls with an idempotency key and pipelined methods come here. The loop handles
-            // all others.
+            // Only transactions come here. The loop handles all other messages.
             Item::Message { envelope, ext } => {
                 let call = ext.and_then(|ext| ext.into_inner().once);
                 let sample = state.get().cx.sampler.begin::<A>();
                 notes.sample = runner.cell.suspend_sample(sample);
-                state.begin_handler(|actor, cx| {
-                    let pipeline = cx
-                        .pipeline()
-                        .filter(|_| A::is_pipelined(&envelope))
-                        .cloned();
-                    let method = match call {
-                        Some(call) => once::deliver(any_actor(actor, cx, Some(envelope)), call),
-                        None if A::IS_AUTOSAVED => autosave::method(actor, envelope, cx),
-                        None if A::HAS_PIPELINED => {
-                            PooledFuture::new(run_method(actor, envelope, cx))
-                        }
-                        None => unreachable!("the actor has no pipelined method"),
-                    };
-                    match pipeline {
-                        Some(pipeline) => PooledFuture::new(pipeline::run(pipeline, method)),
-                        None => method,
-                    }
-                });
+                state.begin_handler(|actor, cx| cx.transaction(actor, envelope, call));
             }
             // An end mark here stems from an earlier incarnation, or from a panic that the actor
             // has caught.
@@ -151,6 +107,6 @@ pub(super) fn begin_hook<A: Actor>(
     Ok(())
 }
 
-fn begin_autosaved<A: Actor>(state: &mut StateGuard<'_, A>, hook: Hook) {
-    state.begin_handler(|actor, cx| autosave::hook(actor, cx, hook));
+fn begin<A: Actor>(state: &mut StateGuard<'_, A>, hook: Hook) {
+    state.begin_handler(|actor, cx| cx.hook_turn(actor, hook));
 }

@@ -17,8 +17,8 @@ use crate::actor::cell::envelope::Item;
 use crate::actor::cell::state::TimeSlice;
 use crate::actor::cell::{self, Inbox};
 use crate::actor::context::{AfterSave, Context as ActorContext};
-use crate::actor::durable::once;
 use crate::actor::request::Refusal;
+use crate::durable::once;
 use crate::header::exit::ExitReason;
 use crate::header::open_work::WorkKind;
 use crate::header::signals::Signal;
@@ -78,6 +78,7 @@ impl<A: Actor> Runner<'_, A> {
     pub(super) fn check_end(
         &self,
         cx: &mut ActorContext<A>,
+        inbox: &mut Inbox<A>,
         task: &mut Context<'_>,
     ) -> Result<bool, Leave<A>> {
         if let Some(reason) = cx.take_exit() {
@@ -85,7 +86,7 @@ impl<A: Actor> Runner<'_, A> {
         }
         self.header.life.resume();
         match self.end_signal() {
-            Some(signal) if !self.waits_for_work(signal, cx, task) => {
+            Some(signal) if !self.waits_for_work(signal, cx, inbox, task) => {
                 Err(Leave::For(Next::Interrupted(signal)))
             }
             signal => Ok(signal.is_some()),
@@ -114,11 +115,13 @@ impl<A: Actor> Runner<'_, A> {
             Some(Due::Reminder) => Next::Reminder,
             Some(Due::Stop) if cx.pipeline().is_some_and(|it| !it.may_begin(false)) => {
                 timers.end_idle();
-                Next::Gate {
-                    is_pipelined: false,
-                }
+                Next::Gate { is_message: false }
             }
-            Some(Due::Stop) if is_stopping || cx.any().has_open_work() => {
+            Some(Due::Stop)
+                if is_stopping
+                    || cx.any().has_open_work()
+                    || (!is_evicted && cx.any().awaits_delayed_cast()) =>
+            {
                 timers.put_off_stop();
                 return Ok(true);
             }
@@ -139,30 +142,21 @@ impl<A: Actor> Runner<'_, A> {
         cx: &mut ActorContext<A>,
         inbox: &mut Inbox<A>,
     ) -> Result<(), Leave<A>> {
-        if A::IS_AUTOSAVED {
-            match self.cell.mailbox().peek_or_idle(inbox) {
-                Some(Item::Message { .. }) if cx.any().renew_if_stale() => {
-                    return Err(Leave::For(Next::AfterSave));
-                }
-                Some(_) => {}
-                None => return Err(Leave::Wait),
-            }
+        if !A::IS_AUTOSAVED {
+            return Ok(());
         }
-        if A::HAS_PIPELINED
-            && let Some(pipeline) = cx.pipeline()
-        {
-            let (is_pipelined, method) = match self.cell.mailbox().peek_or_idle(inbox) {
-                Some(Item::Message { envelope, .. }) => (
-                    A::is_pipelined(envelope),
-                    A::METHODS.get(A::method_index(envelope)),
-                ),
-                Some(Item::Down(_) | Item::Exit(_) | Item::End(_)) => (false, None),
-                None => return Err(Leave::Wait),
-            };
-            if !pipeline.may_begin(is_pipelined) {
-                metrics::waited_for_gate(A::NAME, method.unwrap_or(&metrics::HOOK));
-                return Err(Leave::For(Next::Gate { is_pipelined }));
+        let method = match self.cell.mailbox().peek_or_idle(inbox) {
+            Some(Item::Message { .. }) if cx.any().renew_if_stale() => {
+                return Err(Leave::For(Next::AfterSave));
             }
+            Some(Item::Message { envelope, .. }) => A::METHODS.get(A::method_index(envelope)),
+            Some(Item::Down(_) | Item::Exit(_) | Item::End(_)) => None,
+            None => return Err(Leave::Wait),
+        };
+        let is_message = method.is_some();
+        if cx.pipeline().is_some_and(|it| !it.may_begin(is_message)) {
+            metrics::waited_for_gate(A::NAME, method.unwrap_or(&metrics::HOOK));
+            return Err(Leave::For(Next::Gate { is_message }));
         }
         Ok(())
     }
@@ -182,6 +176,9 @@ impl<A: Actor> Runner<'_, A> {
         if let Some(timers) = &mut notes.timers {
             timers.end_idle();
         }
+        if is_stopping {
+            self.header.note_taken_in_shutdown();
+        }
         let Item::Message { envelope, ext } = &mut *item else {
             return Err(Leave::For(Next::Item(item)));
         };
@@ -200,7 +197,7 @@ impl<A: Actor> Runner<'_, A> {
             once::expect_attempts(&mut state.cx, attempt, inbox.iter());
             return Err(Leave::For(Next::Item(item)));
         }
-        if A::is_pipelined(envelope) {
+        if state.cx.is_transaction(envelope) {
             return Err(Leave::For(Next::Item(item)));
         }
         let span = ext.take().and(notes.message_span.as_deref());
@@ -280,7 +277,7 @@ fn has_work_in_freeze<A: Actor>(
     mailbox.release_capacity(inbox);
     let stops = runner
         .end_signal()
-        .is_some_and(|it| !runner.waits_for_work(it, cx, task));
+        .is_some_and(|it| !runner.waits_for_work(it, cx, inbox, task));
     let finishes = cx.goes_on() || cx.has_exit() || stops;
     if finishes || freeze == Freeze::AllWork {
         return finishes;

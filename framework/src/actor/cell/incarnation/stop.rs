@@ -8,7 +8,6 @@ use crate::actor::Actor;
 use crate::actor::cell::state::{ActorState, TimeSlice, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
 use crate::actor::context::{AnyContext, Context};
-use crate::actor::durable::{autosave, check_ever_saved, reset_field};
 use crate::actor::request::Refusal;
 use crate::header::Header;
 use crate::header::exit::{ExitReason, log_failure};
@@ -60,7 +59,7 @@ pub(super) async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, mut exit: Exit) -> E
         return exit;
     };
     let ActorState { mut actor, mut cx } = state;
-    if A::HAS_PIPELINED {
+    if cx.has_store() {
         Box::pin(end_pipeline(cx.any(), &mut exit)).await;
     }
     cx.any().check_last_write(&mut exit);
@@ -68,9 +67,6 @@ pub(super) async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, mut exit: Exit) -> E
         run_stopped(&cell.header, hook).await;
     }
     cx.any().check_last_write(&mut exit);
-    if exit.reason().is_expected() {
-        check_ever_saved(&actor, &mut cx);
-    }
     drop_state::<A>(actor);
     end_work(cx.any(), exit.reason()).await;
     exit
@@ -83,24 +79,8 @@ fn stopped_hook<'a, A: Actor>(
     cx: &'a mut Context<A>,
     exit: &'a Exit,
 ) -> Option<PooledFuture<'a, ()>> {
-    if A::STOPPED {
-        if cx.any().verdict_on(exit).is_some_and(|it| it.resets_field) {
-            reset_field(actor, cx);
-        }
-        // The state may contain the changes of a request whose idempotency key is not saved. Saving
-        // them now would let a repetition of the request apply them twice.
-        if cx.durable().is_some_and(|it| it.receipts().is_open()) {
-            cx.any().end_saves();
-        }
-        if Runner::new(cx.cell())
-            .interruption(Signal::LeaseExpired)
-            .is_none()
-        {
-            if A::IS_AUTOSAVED {
-                return Some(autosave::stopped(actor, cx, exit.reason()));
-            }
-            return Some(PooledFuture::new(actor.stopped(exit.reason(), cx)));
-        }
+    if A::STOPPED && (Runner::new(cx.cell()).interruption(Signal::LeaseExpired)).is_none() {
+        return Some(cx.stopped_turn(actor, exit.reason()));
     }
     None
 }
@@ -124,7 +104,7 @@ async fn end_work(mut cx: AnyContext<'_>, reason: &ExitReason) {
     }
 }
 
-/// Waits until the saves and outputs of pipelined methods are done, unless the actor is killed or
+/// Waits until the saves and outputs in the actor's gate are done, unless the actor is killed or
 /// loses its lease (G9).
 async fn end_pipeline(mut cx: AnyContext<'_>, exit: &mut Exit) {
     let runner = CodeRunner {

@@ -17,8 +17,13 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sle
 
 use crate::actor::Actor;
 use crate::actor::cell::IdleTimes;
-use crate::actor::durable::Alarm;
 use crate::actor::request::LONGEST;
+use crate::durable::reminders::Alarm;
+use crate::header::Header;
+
+/// The least idle time before the first message of an actor with a lease. A caller on another node
+/// first has such an actor started, and only then sends its message, which must still find it.
+const FIRST_IDLE_MIN: Duration = Duration::from_secs(1);
 
 /// The timers of an actor that ticks, has a reminder, or does something when it is idle.
 #[derive(Default)]
@@ -43,13 +48,17 @@ pub(super) enum Due {
 impl Timers {
     /// Starts the timers. `None` for an actor that needs none.
     #[inline]
-    pub(super) fn new<A: Actor>(idle: IdleTimes) -> Option<Box<Self>> {
+    pub(super) fn new<A: Actor>(idle: IdleTimes, header: &Header) -> Option<Box<Self>> {
         let is_needed = !A::TICKS.is_empty() || idle.hibernate.or(idle.stop).is_some();
         is_needed.then(|| {
+            let mut stop = Idle::new(idle.stop);
+            if header.lease().is_some() {
+                stop.deadline = stop.after.map(|it| Instant::now() + it.max(FIRST_IDLE_MIN));
+            }
             Box::new(Self {
                 ticks: Ticks::new(A::TICKS),
                 hibernate: Idle::new(idle.hibernate),
-                stop: Idle::new(idle.stop),
+                stop,
                 ..Self::default()
             })
         })

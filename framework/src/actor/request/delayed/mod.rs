@@ -15,6 +15,7 @@ pub(super) mod lane;
 
 use std::fmt;
 use std::future::poll_fn;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -27,10 +28,14 @@ use tokio::time::{Instant, sleep, timeout};
 use self::lane::LanePlace;
 use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
-use crate::actor::durable::pipeline;
+use crate::actor::outputs;
 use crate::actor::refs::raw_ref::{RawRef, To, method_of};
+use crate::header::Header;
 use crate::header::current::{self, Current};
+use crate::header::init_casts::EarlierCast;
+use crate::header::open_work::WorkKind;
 use crate::metrics;
+use crate::mutations::ActorMutation;
 use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::{LogLimiter, log_limited};
 
@@ -47,7 +52,8 @@ const LOCATION_WAIT_MAX: Duration = Duration::from_secs(30);
 /// does not cancel the cast.
 #[derive(Clone, Debug)]
 pub struct Delayed {
-    task: AbortHandle,
+    /// `None` if an earlier run of the `#[init]` or a method has planned the cast instead.
+    task: Option<AbortHandle>,
     progress: Arc<Progress>,
 }
 
@@ -59,10 +65,43 @@ impl Delayed {
     #[allow(clippy::must_use_candidate)]
     pub fn cancel(&self) -> bool {
         let is_cancelled = self.progress.cancel();
-        if is_cancelled {
-            self.task.abort();
+        if let Some(task) = self.task.as_ref().filter(|_| is_cancelled) {
+            task.abort();
         }
         is_cancelled
+    }
+
+    /// Returns the handle that stands for a cast which an `#[init]` plans again, or `None` if the
+    /// cast must really be planned.
+    fn of_earlier(earlier: EarlierCast) -> Option<Self> {
+        let delayed = earlier.delayed.and_then(|it| it.downcast::<Self>().ok());
+        let Some(delayed) = delayed else {
+            let progress = Arc::new(Progress(AtomicU8::new(Progress::TOO_LATE)));
+            return earlier.follows_undo.then_some(Self {
+                task: None,
+                progress,
+            });
+        };
+        let is_kept = match delayed.progress.0.load(Ordering::Relaxed) {
+            Progress::PLANNED => true,
+            Progress::TOO_LATE => earlier.follows_undo,
+            _ => false,
+        };
+        is_kept.then_some(*delayed)
+    }
+
+    /// If a method has cancelled a cast of the `#[init]` and now plans it anew, this one stands for
+    /// it at the next run of the `#[init]`.
+    fn replace_cancelled(&self, header: &Header, hash: u64) {
+        let replaced = header.replace_init_cast(hash, |earlier| {
+            let progress = &earlier.downcast_ref::<Self>()?.progress;
+            let is_cancelled = progress.0.load(Ordering::Relaxed) == Progress::CANCELLED;
+            is_cancelled.then(|| Box::new(self.clone()) as _)
+        });
+        if replaced.is_some() {
+            let delayed = self.clone();
+            outputs::on_undo(|| move || _ = delayed.cancel());
+        }
     }
 }
 
@@ -116,7 +155,29 @@ enum Loss {
 /// Casts after a delay. Casts nothing when the actor that asks for it has ended by then, or its
 /// lease has expired.
 pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Duration) -> Delayed {
+    let sender = current::get();
+    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one((to, M::INDEX));
+    let header = sender.as_ref().map(Current::header);
+    let Some(header) = header.filter(|it| current::is(it.id)) else {
+        return plan(to, method, delay);
+    };
+    let Some(earlier) = header.take_init_cast(hash) else {
+        let delayed = plan(to, method, delay);
+        delayed.replace_cancelled(header, hash);
+        return delayed;
+    };
+    let kept =
+        Delayed::of_earlier(earlier).filter(|_| !ActorMutation::InitDoublesCasts.is_planted());
+    let delayed = kept.unwrap_or_else(|| plan(to, method, delay));
+    header.add_init_cast(hash, Box::new(delayed.clone()));
+    delayed
+}
+
+fn plan<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Duration) -> Delayed {
     let (delay, sender) = (sleep(delay), current::get());
+    let work = sender
+        .as_ref()
+        .map(|it| it.open_work(WorkKind::DelayedCast));
     let due = delay.deadline();
     let mut place = LanePlace::join(to, due);
     let progress = Arc::new(Progress(AtomicU8::new(Progress::PLANNED)));
@@ -131,9 +192,10 @@ pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Dur
         due,
         progress: Arc::clone(&progress),
     };
-    let permission = pipeline::permission_to_send(to);
+    let permission = outputs::delayed_cast(to);
     let deliver = async move {
-        if permission.await.is_err() {
+        let _work = work;
+        if permission.wait().await.is_err() {
             return report::<M>(&Loss::NotSaved);
         }
         delay.await;
@@ -145,7 +207,7 @@ pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Dur
             report::<M>(&loss);
         }
     };
-    let task = tokio::spawn(erased(deliver)).abort_handle();
+    let task = Some(tokio::spawn(erased(deliver)).abort_handle());
     Delayed { task, progress }
 }
 
@@ -239,7 +301,7 @@ fn report<M: Method>(loss: &Loss) {
             );
         }
         Loss::LaneFull => &"too many delayed casts wait for this actor; check why it is so slow",
-        Loss::NotSaved => &"the pipelined method that planned it was not saved",
+        Loss::NotSaved => &"the turn that planned it was not saved",
         Loss::Refused(error) => error,
     };
     metrics::lost(actor, "delayed");

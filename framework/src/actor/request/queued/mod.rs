@@ -28,7 +28,7 @@ use tokio::time::Instant;
 
 use self::route::{CallRoute, Need, RouteState};
 use crate::actor::Actor;
-use crate::actor::durable::pipeline::Flushing;
+use crate::actor::outputs::Flushing;
 use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::method::{answer, decode};
 use crate::actor::request::reply::{LocalReply, ReplyPort};
@@ -74,8 +74,8 @@ impl<'a, M: Method> Queued<'a, M> {
         self.route.is_sent()
     }
 
-    /// Begins a call that a pipelined method makes. The call is sent only after `flushing` has
-    /// waited for that method's saves.
+    /// Begins a call that a turn makes within its gate. The call is sent only after `flushing` has
+    /// waited for the earlier writes.
     #[cold]
     pub(super) fn after(
         flushing: Flushing,

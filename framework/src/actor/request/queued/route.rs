@@ -12,7 +12,7 @@ use super::wait::CallWait;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
 use crate::actor::cell::{ActorCell, NoRoom, ReserveRoom};
-use crate::actor::durable::pipeline::Flushing;
+use crate::actor::outputs::Flushing;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::{Locating, Passed, RedirectTarget};
 use crate::actor::request::node_link::{Encode, ReceivedReply, RemoteActor, ReplyLink, SendError};
@@ -45,7 +45,7 @@ pub(super) struct CallRoute<'a, A: Actor> {
 }
 
 pub(super) enum RouteState<A: Actor> {
-    /// The caller is a pipelined method, and the call waits for that method's saves (G4).
+    /// The call waits for the earlier writes of the calling actor (G4).
     Flushing(Flushing),
     Ready,
     /// Waits for room in the mailbox.

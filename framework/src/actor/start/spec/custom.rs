@@ -3,10 +3,10 @@
 use std::any::Any;
 use std::time::Duration;
 
-use crate::actor::durable::StateView;
 use crate::actor::start::default_restart;
 use crate::actor::start::start_error::StartError;
 use crate::actor::system::System;
+use crate::durable::view::StateView;
 use crate::header::Header;
 use crate::header::policy::{Policy, Restart};
 use crate::header::ref_name::RefName;

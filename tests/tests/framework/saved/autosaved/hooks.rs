@@ -32,7 +32,7 @@ async fn a_reminder_counts_once_whether_or_not_a_write_in_doubt_has_happened() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reminder_that_is_undone_comes_again_unless_it_has_had_a_checkpoint() {
+async fn a_reminder_that_is_undone_comes_again_even_after_a_checkpoint() {
     for end in [Error, Fail, Panic, DropSaving] {
         let bank = Bank::open().await;
         bank.account
@@ -45,11 +45,11 @@ async fn a_reminder_that_is_undone_comes_again_unless_it_has_had_a_checkpoint() 
 
         let bank = Bank::open().await;
         bank.account
-            .play_later(vec![Add(1), Checkpoint, Add(1), end])
+            .play_later(vec![Add(1), Checkpoint, end])
             .await
             .unwrap();
         sleep(100 * SECOND).await;
-        assert_eq!(bank.saved().await, (1, vec![]), "{end:?}");
+        assert_eq!(bank.saved().await, (0, vec![]), "{end:?}");
     }
 }
 
@@ -117,4 +117,32 @@ async fn the_casts_of_stopped_wait_for_its_write() {
         (bank.seen.all(), bank.account.cents().await),
         (vec![1], Ok(1))
     );
+}
+
+#[tokio::test(start_paused = true)]
+pub(super) async fn a_reminder_may_end_with_a_checkpoint_but_changes_nothing_after_it() {
+    let cases = [
+        (vec![Add(1), Checkpoint, Cast(7)], 1, vec![7]),
+        (vec![Put(1), Forget, Add(1), Checkpoint], 1, vec![]),
+        (vec![Add(1), Checkpoint, Add(1)], 0, vec![]),
+        (vec![Add(1), Checkpoint, Put(1)], 0, vec![]),
+        (vec![Add(1), Put(1), Checkpoint, Forget], 0, vec![]),
+    ];
+    for (steps, cents, seen) in cases {
+        let bank = Bank::open().await;
+        bank.account.play_later(steps.clone()).await.unwrap();
+        sleep(100 * SECOND).await;
+        assert_eq!(bank.seen.take(), seen, "{steps:?}");
+        assert_eq!(bank.saved().await, (cents, vec![]), "{steps:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reminder_that_fails_after_a_checkpoint_has_removed_no_entry() {
+    let bank = Bank::open().await;
+    bank.play(&[Add(1), Put(1)]).await.unwrap().unwrap();
+    let steps = vec![Add(1), Checkpoint, RemoveAll, Error];
+    bank.account.play_later(steps).await.unwrap();
+    sleep(100 * SECOND).await;
+    assert_eq!(bank.saved().await, (1, notes(&[(1, 1)])));
 }

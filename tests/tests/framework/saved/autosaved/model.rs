@@ -76,6 +76,7 @@ impl ModelTurn {
                 self.now.notes.insert(key, self.now.cents.to_string());
             }
             Remove(key) => drop(self.now.notes.remove(&key)),
+            RemoveAll if !self.has_checkpoint => self.now.notes.clear(),
             RemoveAll if self.has_staged || self.is_refused => self.is_refused = true,
             RemoveAll => (self.now.notes, self.saved.notes) = Default::default(),
             Forget => (self.now.notes, self.forgets) = (BTreeMap::new(), true),

@@ -1,4 +1,4 @@
-//! The `#[init]` of an autosaved actor, and the change from one form to the other.
+//! The `#[init]` of an autosaved actor.
 
 use quorate::durable::{StateStore, Table};
 use quorate::prelude::*;
@@ -61,12 +61,13 @@ async fn open(store: &ScriptedStore, fresh: u64, cleans: bool) -> (System, Actor
 }
 
 #[tokio::test(start_paused = true)]
-pub(super) async fn the_result_of_init_is_saved_with_the_first_other_change_and_not_before() {
+pub(super) async fn the_result_of_init_is_saved_before_the_first_reply() {
     let store = ScriptedStore::default();
     let (system, room) = open(&store, 1, false).await;
+    assert_eq!(store.saves(), 0);
+    assert_eq!((room.title().await.unwrap().0, store.saves()), (Some(1), 1));
     room.refuse().await.unwrap().unwrap_err();
-    assert_eq!((room.title().await.unwrap().0, store.saves()), (Some(1), 0));
-    room.visit().await.unwrap();
+    assert_eq!((room.title().await.unwrap().0, store.saves()), (Some(1), 1));
     system.shutdown().await.unwrap();
     let (_system, room) = open(&store, 2, false).await;
     assert_eq!(room.title().await.unwrap().0, Some(1));
@@ -90,8 +91,8 @@ async fn an_init_that_takes_the_state_runs_again_after_forget() {
     system.shutdown().await.unwrap();
     let (_system, room) = open(&store, 2, false).await;
     room.close().await.unwrap();
-    assert_eq!(room.title().await, Ok((Some(2), "None".to_owned())));
     assert_eq!(store.memory.load().await, Ok(None));
+    assert_eq!(room.title().await, Ok((Some(2), "None".to_owned())));
 }
 
 #[tokio::test(start_paused = true)]
@@ -136,52 +137,11 @@ async fn the_value_of_an_init_counts_while_no_state_is_saved() {
     };
     let first = issue().await;
     first.spend(101).await.unwrap().unwrap_err();
-    assert_eq!((first.spend(0).await, store.saves()), (Ok(Ok(100)), 0));
+    assert_eq!((first.spend(0).await, store.saves()), (Ok(Ok(100)), 1));
     assert_eq!(first.spend(100).await, Ok(Ok(0)));
     system.terminate(&first).await;
     let second = issue().await;
     assert_eq!(second.spend(0).await, Ok(Ok(0)));
     second.close().await.unwrap();
     assert_eq!(second.spend(0).await, Ok(Ok(100)));
-}
-
-#[actor]
-struct ByItself(#[autosaved] u64);
-
-#[actor]
-impl ByItself {
-    pub fn draw(&mut self) -> u64 {
-        self.0 += 1;
-        self.0
-    }
-}
-
-#[actor]
-struct ByHand(#[saved] u64);
-
-#[actor]
-impl ByHand {
-    pub async fn draw(&mut self, cx: &mut Context<Self>) -> u64 {
-        self.0 += 1;
-        cx.save(&self.0).await.unwrap();
-        self.0
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn both_forms_store_the_same_bytes() {
-    let (system, [one, other]) = (System::new("forms"), <[ScriptedStore; 2]>::default());
-    let by_itself = system
-        .spawn(ByItself::spec().store(one.clone()))
-        .await
-        .unwrap();
-    let by_hand = system
-        .spawn(ByHand::spec().store(other.clone()))
-        .await
-        .unwrap();
-    assert_eq!(
-        (by_itself.draw().await, by_hand.draw().await),
-        (Ok(1), Ok(1))
-    );
-    assert_eq!(one.memory.load().await, other.memory.load().await);
 }

@@ -79,8 +79,6 @@ async fn a_method_that_changes_nothing_writes_nothing_also_after_a_load_or_an_un
         .spawn(Tags::spec().store(store.clone()))
         .await
         .unwrap();
-    tags.set(0).await.unwrap();
-    assert_eq!(store.saves(), 0);
     tags.set(100).await.unwrap();
     system.terminate(&tags).await;
     let tags = system
@@ -100,7 +98,7 @@ async fn an_actor_without_a_store_does_not_start() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_call_releases_the_earlier_casts_of_its_turn_and_no_reply_or_task() {
+async fn a_call_releases_the_earlier_casts_to_its_actor_and_no_reply_or_task() {
     let bank = Bank::open().await;
     let account = bank.account.clone();
     let waiting = tokio::spawn(async move { account.wait().await });
@@ -121,7 +119,8 @@ async fn a_call_releases_the_earlier_casts_of_its_turn_and_no_reply_or_task() {
         Err(CallError::NotSaved(_))
     ));
     sleep(SECOND).await;
-    assert_eq!((bank.seen.take(), bank.store.saves()), (vec![1, 2], 0));
+    assert_eq!(bank.seen.take(), [1, 2]);
+    assert_eq!(bank.saved().await, (0, vec![]));
 }
 
 #[tokio::test(start_paused = true)]

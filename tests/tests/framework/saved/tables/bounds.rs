@@ -21,16 +21,19 @@ fn the_name_of_a_table_has_bounds() {
 async fn t10_a_store_without_rows_becomes_full_and_can_be_emptied() {
     let shelf = open(&ScriptedStore::default()).await;
     for key in 1..=5 {
-        assert_eq!(shelf.add(100_000).await, Ok(Ok(key)));
+        assert_eq!(shelf.add(100_000).await, Ok(key));
     }
-    assert_eq!(shelf.add(100_000).await, Ok(Err(SaveError::Full)));
+    assert_eq!(
+        shelf.add(100_000).await,
+        Err(CallError::NotSaved(SaveError::Full))
+    );
     assert_eq!(
         shelf.add(100_000).once("a").await,
         Err(CallError::NotSaved(SaveError::Full))
     );
     assert_eq!(shelf.all().await, Ok(Ok(books(5, 100_000))));
     assert_eq!(shelf.remove(1).once("b").await, Ok(Ok(())));
-    assert_eq!(shelf.add(100_000).once("a").await, Ok(Ok(6)));
+    assert_eq!(shelf.add(100_000).once("a").await, Ok(6));
 }
 
 #[tokio::test(start_paused = true)]
@@ -43,15 +46,15 @@ async fn t10_a_save_waits_for_the_write_back_for_ten_seconds() {
         .unwrap();
     let (sound, stuck) = (open(&store).await, open(&without_space).await);
     for key in 21..=25 {
-        assert_eq!(sound.add(100_000).await, Ok(Ok(key)));
-        assert_eq!(stuck.add(100_000).await, Ok(Ok(key)));
+        assert_eq!(sound.add(100_000).await, Ok(key));
+        assert_eq!(stuck.add(100_000).await, Ok(key));
     }
     let began = Instant::now();
-    assert_eq!(sound.add(100_000).await, Ok(Ok(26)));
+    assert_eq!(sound.add(100_000).await, Ok(26));
     assert_eq!(
         stuck.add(100_000).timeout(tests::PATIENCE).await,
-        Ok(Err(SaveError::Full))
+        Err(CallError::NotSaved(SaveError::Full))
     );
     assert_eq!(began.elapsed().as_secs(), 10);
-    assert_eq!(stuck.count_up().await, Ok(Ok(26)));
+    assert_eq!(stuck.count_up().await, Ok(26));
 }

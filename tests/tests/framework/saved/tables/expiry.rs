@@ -15,7 +15,7 @@ static READINGS: Table<u32, Vec<u8>> = FOR_EVER.keep_for(Duration::from_hours(8)
 
 #[actor]
 #[derive(Default)]
-struct Meter(#[saved] u32);
+struct Meter(#[autosaved] u32);
 
 #[actor]
 impl Meter {
@@ -48,8 +48,12 @@ impl Meter {
     ) -> Result<u32, SaveError> {
         cx.remove_range(READINGS, from..to).await?;
         self.0 += 1;
-        cx.save_with_reply(&self.0).await?;
         Ok(self.0)
+    }
+
+    pub async fn purge(&self, from: u32, to: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.save(&self.0).await?;
+        cx.remove_range(READINGS, from..to).await
     }
 
     pub async fn get(&self, key: u32, cx: &mut Context<Self>) -> Option<Vec<u8>> {
@@ -177,23 +181,23 @@ async fn a_pass_keeps_up_with_callers_that_put_more_than_a_page_in_each_call() {
     assert!(pause.is_ok_and(|it| it > HOUR), "the pass has not ended");
 }
 
-/// Returns the reply of a removal whose second write fails, and the keys that are left.
-async fn interrupted_removal() -> (Result<Result<u32, SaveError>, CallError>, Vec<u32>) {
+#[tokio::test(start_paused = true)]
+async fn a_range_is_removed_with_its_turn_or_else_after_a_checkpoint() {
     let (system, store) = (System::new("grid"), SlowStore::default());
     let meter = start(&system, store.clone()).await;
-    meter.put(0, 1_002).await.unwrap().unwrap();
-    sleep(HOUR).await;
-    store.fails_at.store(2, Ordering::Relaxed);
-    let reply = meter.prune(1, 1_001).once("a").await;
-    (reply, meter.keys(9).await.unwrap())
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_repeated_call_removes_the_rest_of_its_range() {
-    assert_eq!(interrupted_removal().await, (Ok(Ok(1)), vec![0, 1_001]));
-    let _fault = plant(Some(ActorMutation::RemovalHasReceipt));
-    assert_eq!(
-        interrupted_removal().await.0,
-        Err(CallError::AlreadyHandled)
-    );
+    for from in (0..30_000).step_by(1_000) {
+        meter
+            .put(from, from + 1_000)
+            .timeout(HOUR)
+            .await
+            .unwrap()
+            .unwrap();
+    }
+    store.fails_at.store(1, Ordering::Relaxed);
+    assert!(meter.prune(1, 1_001).timeout(HOUR).await.is_err());
+    assert_eq!(meter.keys(3).timeout(HOUR).await, Ok(vec![0, 1, 2]));
+    let refused = meter.prune(1, 29_999).timeout(HOUR).await;
+    assert_eq!(refused, Ok(Err(SaveError::TooLarge(256 << 10))));
+    meter.purge(1, 29_999).timeout(HOUR).await.unwrap().unwrap();
+    assert_eq!(meter.keys(3).timeout(HOUR).await, Ok(vec![0, 29_999]));
 }

@@ -60,7 +60,7 @@ async fn t7_a_small_actor_has_only_its_state_file() {
     for key in 1..=10 {
         assert_eq!(
             shelf.add(100).once(key.to_string()).timeout(PATIENCE).await,
-            Ok(Ok(key))
+            Ok(key)
         );
     }
     assert_eq!(home.0.path().read_dir().unwrap().count(), 1);
@@ -187,7 +187,7 @@ async fn a_start_reads_no_rows_and_a_missing_or_damaged_file_is_an_error() {
             fs::write(&file, bytes).unwrap();
         }
         let shelf = open(&home.store()).await;
-        assert_eq!(shelf.add(1).timeout(PATIENCE).await, Ok(Ok(21)));
+        assert_eq!(shelf.add(1).timeout(PATIENCE).await, Ok(21));
         let one = shelf.get(7).timeout(PATIENCE).await.unwrap().err();
         for error in [one, shelf.all().timeout(PATIENCE).await.unwrap().err()] {
             assert!(
@@ -223,7 +223,7 @@ async fn a_process_that_adds_books() {
                 .once(format!("{key:200}"))
                 .timeout(PATIENCE)
                 .await,
-            Ok(Ok(key))
+            Ok(key)
         );
         println!("added {key}");
     }

@@ -108,7 +108,7 @@ async fn a_table_keeps_its_stored_form() {
 #[tokio::test]
 async fn a_record_that_is_cut_anywhere_starts_no_actor() {
     let store = MemoryStore::default();
-    open(&store).await.add(1).await.unwrap().unwrap();
+    open(&store).await.add(1).await.unwrap();
     for mut cut in [golden(), record(&store).await] {
         while cut.bytes.pop().is_some() {
             assert!(

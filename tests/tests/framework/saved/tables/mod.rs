@@ -21,31 +21,24 @@ const BOOKS: Table<u64, Vec<u8>> = Table::new("books");
 
 /// Counts its changes in its state.
 #[actor]
-struct Shelf(u64);
+struct Shelf(#[autosaved] u64);
 
 #[actor]
 impl Shelf {
-    #[init]
-    fn open(#[saved] count: Option<u64>) -> Self {
-        Self(count.unwrap_or(0))
-    }
-
     /// Adds a book of this size, and returns its key.
-    pub async fn add(&mut self, size: u32, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn add(&mut self, size: u32, cx: &mut Context<Self>) -> u64 {
         self.0 += 1;
-        cx.save_with_reply(&self.0)
-            .put(BOOKS, &self.0, &book(self.0, size))
-            .await?;
-        Ok(self.0)
+        cx.put(BOOKS, &self.0, &book(self.0, size)).stage();
+        self.0
     }
 
     pub async fn remove(&mut self, key: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.remove(BOOKS, &key).await
     }
 
-    pub async fn count_up(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn count_up(&mut self) -> u64 {
         self.0 += 1;
-        cx.save_with_reply(&self.0).await.map(|()| self.0)
+        self.0
     }
 
     pub async fn clear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
@@ -94,12 +87,7 @@ async fn close<A: Actor>(actor: ActorRef<A>) {
 async fn fill(store: &(impl StateStore + Clone)) {
     let shelf = open(store).await;
     for _ in 0..20 {
-        shelf
-            .add(1_000)
-            .timeout(tests::PATIENCE)
-            .await
-            .unwrap()
-            .unwrap();
+        shelf.add(1_000).timeout(tests::PATIENCE).await.unwrap();
     }
     while record(store).await.bytes.len() > 1_000 {
         tokio::task::yield_now().await;

@@ -45,7 +45,7 @@ fn a_new_cluster_gets_the_latest_states_tables_reminders_keys_and_messages_of_ea
         let work = async {
             world.cart("bob").set_closed(true).await.unwrap();
             for cart in world.each_kind() {
-                assert_eq!(cart.buy(1).once("first").await, Ok(Ok(1)));
+                assert_eq!(cart.add(1).once("first").await, Ok(Ok(1)));
                 cart.write(vec![3, 30], 500).await.unwrap().unwrap();
                 cart.write(vec![4, 5], 0).await.unwrap().unwrap();
                 cart.plan(3, HOUR).await.unwrap();
@@ -78,7 +78,7 @@ fn a_new_cluster_gets_the_latest_states_tables_reminders_keys_and_messages_of_ea
         until_items(&world.cart("bob"), &[4, 4, 4]).await;
         assert_eq!(world.job("job").argument().await, Ok(7));
         for cart in world.each_kind() {
-            assert_eq!(cart.buy(1).once("first").await, Ok(Ok(1)));
+            assert_eq!(cart.add(1).once("first").await, Ok(Ok(1)));
             assert_eq!(lines(&cart).await.len(), 19);
         }
         world.cluster.pass(HOUR).await;

@@ -16,7 +16,7 @@ async fn a_client_calls_actors_but_neither_reads_nor_deletes_their_records() {
     let (_cluster, ()) = tokio::join!(site.start(), site.issue_roles());
     let (client, viewer) = (site.client("client").await, site.client("viewer").await);
     let (purses, jobs) = (client.keyed(PURSES), client.supervisor(JOBS));
-    assert_eq!(purses.get("ann").add(1).once("a").await, Ok(Ok(4712)));
+    assert_eq!(purses.get("ann").add(1).once("a").await, Ok(4712));
     assert_eq!(client.singleton(VAULT).total().await, Ok(4711));
     let job = jobs.start("job", ()).await.expect("it starts");
     assert_eq!((job.total().await, jobs.stop("job").await), (Ok(0), Ok(())));

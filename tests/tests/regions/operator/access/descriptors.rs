@@ -29,13 +29,13 @@ fn a_replica_outlasts_a_lack_of_file_descriptors_at_its_checkpoint() {
         let mut total = 0;
         while !log.take().iter().any(|it| it.contains("LimitNOFILE")) {
             total += 1;
-            assert_eq!(purse.add(1).await, Ok(Ok(total)));
+            assert_eq!(purse.add(1).await, Ok(total));
             assert!(total < 20_000 && !records.exists(), "no checkpoint waits");
         }
-        assert_eq!(purse.add(1).await, Ok(Ok(total + 1)));
+        assert_eq!(purse.add(1).await, Ok(total + 1));
 
         setrlimit(Resource::Nofile, limit).expect("the earlier limit");
         until("the checkpoint", async || records.exists().then_some(())).await;
-        assert_eq!(purse.add(1).await, Ok(Ok(total + 2)));
+        assert_eq!(purse.add(1).await, Ok(total + 2));
     }));
 }

@@ -28,7 +28,7 @@ async fn new_data_is_private() {
     let (_cluster, ()) = tokio::join!(site.start(), site.issue_roles());
     let spec = Purse::spec().store(FileStore::new(site.path("purse")));
     let purse = System::new("alone").spawn(spec).await.expect("it starts");
-    assert_eq!(purse.add(1).await, Ok(Ok(1)));
+    assert_eq!(purse.add(1).await, Ok(1));
 
     let data = site.path("data");
     let files = data

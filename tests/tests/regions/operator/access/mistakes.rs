@@ -114,8 +114,7 @@ async fn a_key_cannot_reverse_the_text_of_a_terminal() {
     let site = Site::new();
     let cluster = site.start().await;
     let purse = cluster.keyed(PURSES).get("a\u{202e}b");
-    let saved = until("a save", async || purse.add(1).once("a").await.ok()).await;
-    saved.expect("it saves");
+    until("a save", async || purse.add(1).once("a").await.ok()).await;
     let (_, output) = site.run("", "keys purses").await;
     assert!(output.contains(r"a\u{202e}b"), "{output}");
 }

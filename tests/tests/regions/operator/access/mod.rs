@@ -52,14 +52,13 @@ static JOBS: Name<ClusterSupervisor<Purse, ()>> = Name::new("jobs");
 
 #[actor]
 #[derive(Default)]
-struct Purse(#[saved] u64);
+struct Purse(#[autosaved] u64);
 
 #[actor(name = "tests::Purse")]
 impl Purse {
-    pub async fn add(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    pub fn add(&mut self, cents: u64) -> u64 {
         self.0 += cents;
-        cx.save_with_reply(&self.0).await?;
-        Ok(self.0)
+        self.0
     }
 
     pub fn total(&self) -> u64 {
@@ -67,28 +66,24 @@ impl Purse {
     }
 
     /// Returns the total of another purse, which it asks with the rights of its node.
-    pub async fn total_of(&mut self, other: ActorRef<Self>) -> Option<u64> {
+    pub async fn total_of(&self, other: ActorRef<Self>) -> Option<u64> {
         other.total().await.ok()
     }
 
-    pub async fn total_through(
-        &mut self,
-        first: ActorRef<Self>,
-        other: ActorRef<Self>,
-    ) -> Option<u64> {
+    pub async fn total_through(&self, first: ActorRef<Self>, other: ActorRef<Self>) -> Option<u64> {
         first.total_of(other).await.ok()?
     }
 
     /// Asks another purse for a ref, and returns the total of that third one.
-    pub async fn total_behind(&mut self, other: ActorRef<Self>) -> Option<u64> {
+    pub async fn total_behind(&self, other: ActorRef<Self>) -> Option<u64> {
         other.vault().await.ok()?.total().await.ok()
     }
 
-    pub fn vault(&mut self, cx: &mut Context<Self>) -> ActorRef<Self> {
+    pub fn vault(&self, cx: &mut Context<Self>) -> ActorRef<Self> {
         quorate_regions::InCluster::singleton(cx.system(), VAULT)
     }
 
-    pub fn purse(&mut self, key: String, cx: &mut Context<Self>) -> ActorRef<Self> {
+    pub fn purse(&self, key: String, cx: &mut Context<Self>) -> ActorRef<Self> {
         quorate_regions::InCluster::keyed(cx.system(), PURSES).get(&key)
     }
 }
@@ -164,9 +159,7 @@ impl Site {
             .keyed(PURSES, |_| Purse::spec());
         let cluster = node.join().await.expect("it joins");
         for purse in [cluster.keyed(PURSES).get("ann"), cluster.singleton(VAULT)] {
-            until("a save", async || purse.add(4711).once("first").await.ok())
-                .await
-                .expect("it saves");
+            until("a save", async || purse.add(4711).once("first").await.ok()).await;
         }
         cluster
     }

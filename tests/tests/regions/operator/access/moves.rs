@@ -55,7 +55,7 @@ async fn a_client_keeps_its_names_and_gains_no_other_while_regions_stop() {
         }
         for purse in &own {
             let total = purse.add(1).timeout(PATIENCE).once(round.to_string());
-            assert_eq!(total.await, Ok(Ok(round)));
+            assert_eq!(total.await, Ok(round));
         }
         let stolen = vault.add(1).timeout(PATIENCE).once(round.to_string()).await;
         assert!(is_denied(&stolen), "{stolen:?}");

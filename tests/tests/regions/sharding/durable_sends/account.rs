@@ -43,6 +43,7 @@ pub(super) enum Ending {
 #[actor]
 pub(super) struct Account {
     key: String,
+    #[autosaved]
     numbers: Vec<u32>,
     probe: Probe,
 }
@@ -52,13 +53,10 @@ impl Account {
     #[init]
     async fn open(
         probe: Probe,
-        #[saved] numbers: Option<Vec<u32>>,
+        #[autosaved] numbers: Vec<u32>,
         cx: &mut Context<Self>,
     ) -> Result<Self, String> {
-        let (key, numbers) = (
-            cx.key().unwrap_or("bank").to_owned(),
-            numbers.unwrap_or_default(),
-        );
+        let key = cx.key().unwrap_or("bank").to_owned();
         let account = Self {
             key,
             numbers,
@@ -93,7 +91,7 @@ impl Account {
         ending: Ending,
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
-        cx.save(&self.numbers).send(to.add(number)).await?;
+        cx.send(to.add(number)).stage();
         self.end(ending, cx).await
     }
 
@@ -113,6 +111,8 @@ impl Account {
         }
         assert!(!self.does("panics"));
         self.numbers.push(number);
+        // A test with one of the faults below has this checkpoint written at once. That stands for
+        // a receiver that is cut off between its write and its confirmation.
         cx.save(&self.numbers).await.map_err(|it| it.to_string())?;
         self.note("adds");
         if self.does("is slow") {

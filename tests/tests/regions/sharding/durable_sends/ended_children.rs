@@ -1,5 +1,6 @@
 //! A message that a child has handled before its end counts as delivered, and no other does (D8).
 
+use quorate::host::{ActorMutation, plant};
 use quorate_regions::prelude::*;
 use tests::simulate;
 
@@ -10,6 +11,7 @@ use super::{JOBS, World, pay, received};
 #[ignore = "slow: .ci/run scenarios"]
 fn a_child_that_ends_after_the_time_of_its_batch_leaves_no_key() {
     simulate(async || {
+        let _early = plant(Some(ActorMutation::WritesCheckpointOfMessage));
         let world = World::alone().await;
         world.probe.faults.add("job is slow");
         world.probe.faults.add("job is done");
@@ -25,6 +27,7 @@ fn a_child_that_ends_after_the_time_of_its_batch_leaves_no_key() {
 #[test]
 fn after_an_outage_only_the_unhandled_message_waits_for_the_next_child() {
     simulate(async || {
+        let _early = plant(Some(ActorMutation::WritesCheckpointOfMessage));
         let world = World::alone().await;
         let job = world.child("job").await;
         // The stop takes seconds, so the courier then pauses for longer than the next steps take.
@@ -57,6 +60,7 @@ fn after_an_outage_only_the_unhandled_message_waits_for_the_next_child() {
 #[ignore = "slow: .ci/run scenarios"]
 fn children_that_pay_themselves_or_each_other_and_end_leave_no_key() {
     simulate(async || {
+        let _early = plant(Some(ActorMutation::WritesCheckpointOfMessage));
         let world = World::apart().await;
         let pairs = [("ann", "bob"), ("bob", "ann"), ("eve", "eve")];
         for (from, to) in pairs {

@@ -13,43 +13,25 @@ static RELAYS: Name<Relay> = Name::new("relays");
 
 /// Counts the numbers that it has sent or taken, and those that came out of order.
 #[actor]
-struct Relay((u32, u32));
+struct Relay(#[autosaved] (u32, u32));
 
 #[actor]
 impl Relay {
-    #[init]
-    fn open(#[saved] counts: Option<(u32, u32)>) -> Self {
-        Self(counts.unwrap_or_default())
-    }
-
-    #[pipelined]
-    pub async fn emit(
-        &mut self,
-        to: String,
-        bytes: u32,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn emit(&mut self, to: String, bytes: u32, cx: &mut Context<Self>) {
         let to = cx.keyed(RELAYS).get(&to);
         self.0.0 += 1;
-        cx.save(&self.0)
-            .send(to.take(self.0.0, "x".repeat(bytes as usize)))
-            .await
+        cx.send(to.take(self.0.0, "x".repeat(bytes as usize)))
+            .stage();
     }
 
     /// Refuses a message with a load.
-    #[pipelined]
-    pub async fn take(
-        &mut self,
-        number: u32,
-        load: String,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub fn take(&mut self, number: u32, load: String) -> Result<(), SaveError> {
         if !load.is_empty() {
             return Err(SaveError::Full);
         }
         self.0.0 += 1;
         self.0.1 += u32::from(number != self.0.0);
-        cx.save(&self.0).await
+        Ok(())
     }
 }
 
@@ -90,7 +72,7 @@ fn actors_pay_each_other_and_themselves() {
 
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
-fn five_thousand_pipelined_messages_keep_their_order() {
+fn five_thousand_messages_keep_their_order() {
     simulate(async || {
         let [a, b, c] = REGIONS;
         let trips = [(a, b, 60), (a, c, 90), (b, c, 150)]
@@ -103,10 +85,7 @@ fn five_thousand_pipelined_messages_keep_their_order() {
         let ann = relays.get("ann");
         join_all((0..100).map(async |_| {
             for _ in 0..50 {
-                assert_eq!(
-                    ann.emit("bob".into(), 0).timeout(PATIENCE).await,
-                    Ok(Ok(()))
-                );
+                assert_eq!(ann.emit("bob".into(), 0).timeout(PATIENCE).await, Ok(()));
             }
         }))
         .await;
@@ -128,7 +107,7 @@ fn a_full_outbox_refuses_the_send_together_with_its_state() {
         cluster.settle().await.unwrap();
         let relays = cluster.node("east", 0).keyed(RELAYS);
         let (ann, mut sent) = (relays.get("ann"), 0);
-        while ann.emit("bob".into(), 60_000).timeout(PATIENCE).await == Ok(Ok(())) {
+        while ann.emit("bob".into(), 60_000).timeout(PATIENCE).await == Ok(()) {
             sent += 1;
             assert!(sent * 60_000 <= 16 << 20);
         }

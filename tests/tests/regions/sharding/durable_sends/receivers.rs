@@ -1,6 +1,7 @@
 //! A message changes its receiver once, however that receiver fails, ends or changes (D3, D5, D8).
 
 use futures_util::future::join_all;
+use quorate::host::{ActorMutation, plant};
 use quorate_regions::prelude::*;
 use tests::simulate;
 
@@ -37,6 +38,7 @@ impl NotingBank {
 
 /// Lets a receiver save the number 1 from `ann`, which hears no confirmation.
 async fn deliver_unconfirmed(world: &World, key: &str, to: &ActorRef<Account>) {
+    let _early = plant(Some(ActorMutation::WritesCheckpointOfMessage));
     world.probe.faults.add(format!("{key} does not confirm"));
     pay(&world.get("ann"), to, 1, Stay).await;
     assert_eq!(received(to, 1).await, [1]);

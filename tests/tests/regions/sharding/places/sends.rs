@@ -11,7 +11,7 @@ static PEOPLE: Name<Clerk> = Name::new("people");
 static LOCAL_DESK: Name<Clerk> = Name::new("local-desk");
 
 #[actor]
-struct Clerk(#[saved] u32);
+struct Clerk(#[autosaved] u32);
 
 #[actor]
 impl Clerk {
@@ -20,21 +20,20 @@ impl Clerk {
         region: Option<String>,
         cx: &mut Context<Self>,
     ) -> Result<(), SaveError> {
-        let saving = cx.save(&self.0);
-        match region {
-            Some(region) => saving.send_to_at(PEOPLE, &region, "ann", |it| it.hear()),
-            None => saving.send_to(PEOPLE, "ann", |it| it.hear()),
-        }
-        .await
+        let people = cx.keyed(PEOPLE);
+        let ann = match region {
+            Some(region) => people.at(&region).get("ann"),
+            None => people.get("ann"),
+        };
+        cx.send(ann.hear()).await
     }
 
     pub async fn tell_desk(&self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.send(cx.singleton(LOCAL_DESK).hear()).await
     }
 
-    pub async fn hear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    pub fn hear(&mut self) {
         self.0 += 1;
-        cx.save(&self.0).await
     }
 }
 
@@ -61,7 +60,9 @@ fn a_global_sender_names_the_region_or_is_warned_once() {
         let (desk, people) = (node.singleton(DESK), node.keyed(PEOPLE));
         let warnings = || {
             let lines = log.take().into_iter();
-            lines.filter(|it| it.contains("`send_to_at`")).count()
+            lines
+                .filter(|it| it.contains("without naming a region"))
+                .count()
         };
 
         desk.tell(Some("east".to_owned())).await.unwrap().unwrap();

@@ -222,7 +222,7 @@ impl World {
             self.plan_save(node, process, resource, number);
             return Ok(());
         }
-        // Now and then several saves are under way, as those of pipelined methods are.
+        // Now and then several saves are under way, as those of a busy actor are.
         for _ in 0..[1, 1, 3][state as usize % 3] {
             state = self.checker.states.create(state);
             let actor = self

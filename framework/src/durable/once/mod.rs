@@ -1,0 +1,99 @@
+//! Calls that may be repeated, because the actor saves their idempotency keys with its state (rule
+//! W44).
+//!
+//! ```text
+//! call             the caller's side: sends the call again until it has an answer
+//! durable          the sender's side of durable messages, which have numbers in place of keys
+//! encoded          calls whose arguments are encoded already, to a typed or an untyped ref
+//! sending          sends the call once, to an actor in this process or on another node
+//! delivery         the actor's side: holds the reply back until the key is saved
+//! return_address   saves the reply to a durable call in the write of the receiver's turn
+//! unnamed          delivers the items of effects to an actor that has no name in a cluster
+//! ```
+//! An *attempt* is one sending of such a call. It is a special message that wraps the real message.
+//! So a node of an older release refuses it, rather than running the method without its key.
+//! Attempts are encoded even within one process, because the encoding costs far less than the save
+//! that follows.
+
+mod call;
+mod delivery;
+mod durable;
+mod encoded;
+mod return_address;
+mod sending;
+mod unnamed;
+
+use std::time::Duration;
+
+pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
+pub(super) use self::delivery::serve;
+pub(crate) use self::delivery::{OnceDelivery, expect_attempts};
+pub(crate) use self::durable::DURABLE_ID;
+pub(crate) use self::encoded::AnyRef;
+pub use self::encoded::{EncodedCall, FailedCall};
+pub(crate) use self::unnamed::courier_of;
+use crate::actor::request::CallError;
+use crate::message::shape;
+use crate::storage::AttemptAnswer;
+
+/// The message id of every attempt of a `once` call. It cannot clash with a method's id, because no
+/// method can have this name.
+const ID: u64 = shape::message_id("quorate", "once-only call");
+
+/// Returns whether a request with this id is an attempt.
+#[inline]
+pub(crate) fn is_attempt(id: u64) -> bool {
+    id == ID || id == DURABLE_ID
+}
+
+/// One attempt of a call.
+#[quorate::message]
+pub(crate) struct Attempt {
+    key: String,
+    /// The time since the first attempt. An instant would depend on the caller's clock.
+    age: Duration,
+    /// The hash of the method's name and of the arguments.
+    digest: u64,
+    pub(crate) id: u64,
+    pub(crate) shape: u64,
+    arguments: Vec<u8>,
+}
+
+impl AttemptAnswer {
+    fn into_reply(self) -> Result<Vec<u8>, CallError> {
+        Err(match self {
+            Self::Reply(reply) => return Ok(reply),
+            Self::AlreadyHandled => CallError::AlreadyHandled,
+            Self::KeyReused => CallError::KeyReused,
+            Self::TooOld => CallError::TooOld,
+            Self::TooManyKeys => CallError::TooManyKeys,
+            Self::NoStore => CallError::NoStore,
+            Self::NotSaved(error) => CallError::NotSaved(error),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::Message;
+    use crate::storage::DurableAttempt;
+
+    /// The values must not change, because nodes of all earlier releases that have `once` send
+    /// them.
+    #[test]
+    fn an_attempt_and_its_answer_keep_their_shapes() {
+        let pinned = [
+            682_212_027_106_406_058,
+            1_267_697_400_098_526_451,
+            962_421_558_487_647_644,
+        ];
+        assert_eq!([ID, Attempt::SHAPE, AttemptAnswer::SHAPE], pinned);
+    }
+
+    #[test]
+    fn an_attempt_of_a_durable_message_keeps_its_shape() {
+        let pinned = [9_297_253_094_844_602_962, 13_700_148_353_441_761_808];
+        assert_eq!([DURABLE_ID, DurableAttempt::SHAPE], pinned);
+    }
+}

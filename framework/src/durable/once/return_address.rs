@@ -1,0 +1,97 @@
+//! [`ReturnAddress`]: saves the reply of a durable call as a durable message (D11). A *durable
+//! call* is a saved message whose reply goes to a method of its sender.
+
+use std::sync::Arc;
+
+use crate::actor::context::AnyContext;
+use crate::durable::autosave::CallReply;
+use crate::durable::callbacks::ARGUMENT_BYTES_MAX;
+use crate::header::ref_name::RefName;
+use crate::message::schema::{OwnSchema, Schema};
+use crate::message::{Body, EncodeError};
+use crate::storage::{
+    AnyAnswer, AnyValue, Callback, Change, EntryChange, SaveError, SavedMessage, StoredState,
+    UnsentMessage,
+};
+
+/// The destination of the reply to one attempt of a durable call, and that reply once it is known.
+pub(super) struct ReturnAddress {
+    to: RefName,
+    callback: Callback,
+    is_undecoded: bool,
+    schema: &'static OwnSchema,
+    reply: Arc<CallReply>,
+}
+
+impl ReturnAddress {
+    /// Returns the return address of a message, or `None` if the message is no durable call.
+    /// `reply` is the schema of its method's reply.
+    pub(super) fn of(message: &SavedMessage, reply: &'static Schema) -> Option<Self> {
+        let callback = message.callback()?.clone();
+        Some(Self {
+            to: callback.actor.clone()?,
+            callback,
+            is_undecoded: message.attachment.as_ref()?.is_undecoded,
+            schema: reply.own(),
+            reply: Arc::default(),
+        })
+    }
+
+    /// Refuses the call unless this actor can save the reply with its turn (D12).
+    pub(super) fn check_receiver(cx: &mut AnyContext<'_>) -> Result<(), SaveError> {
+        if cx.autosave().is_none_or(|it| !it.has_field) {
+            let why = "it is a durable call, and its receiver has no `#[autosaved]` field";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Notes that the method of the call begins.
+    pub(super) fn begin(&self, cx: &mut AnyContext<'_>) {
+        if let Some(autosave) = cx.autosave() {
+            autosave.call = Some(Arc::clone(&self.reply));
+        }
+    }
+
+    /// Stores the reply that the method sends to its port, or refuses the turn if it cannot be
+    /// saved.
+    pub(super) fn take_reply(&self, reply: Result<Body, EncodeError>) {
+        match reply {
+            Ok(reply) if reply.as_bytes().len() <= ARGUMENT_BYTES_MAX => self.reply.set(reply),
+            Ok(_) => self.reply.refuse("replies with more than 64 KiB"),
+            Err(error) => {
+                let deed = format!("has a reply that cannot be encoded ({error})");
+                self.reply.refuse(&deed);
+            }
+        }
+    }
+
+    /// Stages the reply of a method that has returned, unless the call has to be delivered again.
+    pub(super) fn stage_reply(&self, cx: &mut AnyContext<'_>) -> Option<()> {
+        cx.autosave()?.call = None;
+        let turn = cx.turn()?;
+        (turn.facts.is_durable_call, turn.facts.may_be_retried) = (true, turn.asks_for_retry);
+        let refusal = self.is_undecoded.then(|| turn.take_refusal()).flatten();
+        let has_error = turn.facts.has_error();
+        cx.verdict(false)?.write?;
+        let answer = match (refusal, self.reply.get()) {
+            (Some(SaveError::Failed(why)), _) => StoredState::of(&AnyAnswer::Refusal(why)),
+            (Some(error), _) => StoredState::of(&AnyAnswer::Refusal(error.to_string())),
+            (None, reply) => self.answer(reply.ok()?.as_bytes(), has_error),
+        };
+        let Callback { method, value, .. } = &self.callback;
+        let message = SavedMessage::answer(method, value.as_ref(), answer).traced();
+        let send = EntryChange::Send(UnsentMessage::new(self.to.clone(), message));
+        cx.autosave()?.staged.changes.push(Change::Entry(send));
+        Some(())
+    }
+
+    fn answer(&self, reply: &[u8], is_error: bool) -> StoredState {
+        let any = || AnyValue::new(&self.schema.text, reply);
+        match (self.is_undecoded, is_error) {
+            (false, _) => StoredState::with_schema(self.schema, reply),
+            (true, false) => StoredState::of(&AnyAnswer::Value(any())),
+            (true, true) => StoredState::of(&AnyAnswer::Error(any())),
+        }
+    }
+}
