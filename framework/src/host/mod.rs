@@ -115,6 +115,9 @@ pub use self::index_rows::{
 };
 pub use crate::storage::StateIndexes;
 
+// Requests that change the record of another key.
+pub use crate::actor::outputs::may_be_undone;
+
 // Effects.
 pub use crate::durable::effects::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};

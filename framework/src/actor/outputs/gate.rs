@@ -222,6 +222,11 @@ impl<S, E> Gate<S, E> {
         }
     }
 
+    /// Returns whether the running turn may have changed its field since its last checkpoint.
+    pub(super) fn borrows_field(&self) -> bool {
+        self.collected.as_ref().is_some_and(|it| it.borrows_field)
+    }
+
     /// Decides whether the running turn may call an actor, and then queues the turn's casts to that
     /// actor, so that the call does not overtake them (G13).
     pub(super) fn admit_call(&mut self, callee: CastTarget, is_change: bool) -> bool {

@@ -13,7 +13,7 @@
 //! simulation  randomised tests of the gate
 //! ```
 //! Other modules reach neither the gate nor the count, so a new kind of output cannot use one of
-//! them and forget the other. The rules G1 to G17 are in `docs/internals/turns.md`.
+//! them and forget the other. The rules G1 to G18 are in `docs/internals/turns.md`.
 
 mod casts;
 mod count;
@@ -101,6 +101,13 @@ pub(crate) fn once_call<A: Actor>(
 ) -> Result<Option<Flushing>, CallError> {
     let admit = |it: Arc<Pipeline>| it.admit_call(CastTarget::of(to), false, (A::NAME, method));
     running().map(admit).transpose()
+}
+
+/// Returns whether the running turn may still be undone, and so must not change the saved data of
+/// another actor by a request to its cluster (G13).
+pub fn may_be_undone() -> bool {
+    running().is_some_and(|it| it.gate.lock().borrows_field())
+        && !ActorMutation::AllowsChangingCall.is_planted()
 }
 
 /// Admits a request to a supervisor, or the start of an actor, after the [`earlier_writes`].

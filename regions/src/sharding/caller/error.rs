@@ -6,6 +6,11 @@ use quorate::host::PrivateText;
 const OLD_RELEASE: &str =
     "the node that holds the shard has an older release of Quorate; finish the upgrade first";
 
+/// The reason why a turn must not change another key, and the ways out that all such requests have.
+pub(super) const UNSAVED_TURN: &str = "this turn may still be undone, while the request could not; \
+    make it in a method with `&self`, in an effect, or after `cx.save(&self.field).await` unless the \
+    turn handles a reminder or a durable message";
+
 /// Reasons why a saved state or a list of keys was not read. Nothing has changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -41,6 +46,12 @@ pub enum ForgetError {
     /// [`Context::forget`](quorate::Context::forget) there.
     #[error("an actor cannot wait for its own end; use `cx.forget()` to delete its state")]
     OwnKey,
+    /// The caller is a method with `&mut self` of an autosaved actor, and an undo of its turn could
+    /// not bring the key back. Nothing has changed.
+    #[error(
+        "the key was not deleted: {UNSAVED_TURN}; or send the key a durable message that calls `cx.forget()`"
+    )]
+    UnsavedTurn,
     /// The node that holds the shard has a release of Quorate without this request. Nothing has
     /// changed.
     #[error("the key was not deleted: {OLD_RELEASE}")]

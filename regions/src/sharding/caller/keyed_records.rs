@@ -100,6 +100,9 @@ impl<A: Actor> KeyedActors<A> {
         if name.names.of(key).is_current() {
             return Err(ForgetError::OwnKey);
         }
+        if quorate::host::may_be_undone() {
+            return Err(ForgetError::UnsavedTurn);
+        }
         // An earlier cast must not start the actor after the delete.
         name.find::<A>(key).flush_casts().await;
         name.records.forget(key).await

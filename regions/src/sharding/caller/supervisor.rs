@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use futures_util::future::join_all;
 use quorate::durable::{SaveError, StoredState};
-use quorate::host::PrivateText;
+use quorate::host::{PrivateText, may_be_undone};
 use quorate::message::Storable;
 use quorate::{Actor, ActorRef, CallError, ExitReason};
 
@@ -14,6 +14,7 @@ use crate::sharding::caller::retry::ask;
 use crate::sharding::children::ChildEntry;
 use crate::sharding::shard::{Refused, Shard};
 
+use super::error::UNSAVED_TURN;
 use super::keyed::{KeyedActors, KeyedName};
 
 /// A supervisor whose children run somewhere in the cluster, each until it is stopped.
@@ -108,6 +109,17 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
     ///
     /// When this future is dropped, the child may start nevertheless.
     pub async fn start(&self, id: &str, arguments: T) -> Result<ActorRef<A>, StartChildError<A>> {
+        if may_be_undone() {
+            return Err(StartChildError::UnsavedTurn);
+        }
+        self.request_start(id, arguments).await
+    }
+
+    async fn request_start(
+        &self,
+        id: &str,
+        arguments: T,
+    ) -> Result<ActorRef<A>, StartChildError<A>> {
         let not_encoded =
             |error| StartChildError::Failed(format!("its arguments cannot be encoded: {error}"));
         let arguments = ShapedBytes::from(StoredState::try_of(&arguments).map_err(not_encoded)?);
@@ -136,17 +148,18 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
     }
 
     /// As [`start`](Self::start), but if a child already has this id, returns that child and leaves
-    /// its arguments as they are. So this call may be repeated while the child runs.
+    /// its arguments as they are. So this call may be repeated while the child runs. Like a call
+    /// with [`once`](quorate::Request::once), it stays if the caller's turn is undone.
     ///
     /// # Errors
     ///
-    /// Those of `start`, except `AlreadyStarted`.
+    /// Those of `start`, except `AlreadyStarted` and `UnsavedTurn`.
     pub async fn start_or_get(
         &self,
         id: &str,
         arguments: T,
     ) -> Result<ActorRef<A>, StartChildError<A>> {
-        match self.start(id, arguments).await {
+        match self.request_start(id, arguments).await {
             Err(StartChildError::AlreadyStarted(child)) => Ok(child),
             started => started,
         }
@@ -167,6 +180,9 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
     ///
     /// When this future is dropped, the child may be stopped nevertheless.
     pub async fn stop(&self, id: &str) -> Result<(), StopChildError> {
+        if may_be_undone() {
+            return Err(StopChildError::UnsavedTurn);
+        }
         let name = self.registered().map_err(StopChildError::InDoubt)?;
         let (shard, shape) = (name.shard(id), StoredState::shape_of::<T>());
         let stop = |timeout| {
@@ -284,6 +300,12 @@ pub enum StartChildError<A: Actor> {
     /// [arguments have an unknown type](crate::ClusterBuilder::arguments_from).
     #[error("the child did not start: {}", PrivateText(.0))]
     Failed(String),
+    /// The caller is a method with `&mut self` of an autosaved actor, and an undo of its turn could
+    /// not take the start back. Nothing has changed.
+    #[error(
+        "the child did not start: {UNSAVED_TURN}; or use `start_or_get`, which is safe to repeat"
+    )]
+    UnsavedTurn,
     /// The list of children was not saved. The child is not in the list.
     #[error("the child did not start: {0}")]
     NotSaved(SaveError),
@@ -306,6 +328,12 @@ pub enum StopChildError {
     /// There is no child with this id, or another call has stopped it.
     #[error("there is no child with this id")]
     NotFound,
+    /// The caller is a method with `&mut self` of an autosaved actor, and an undo of its turn could
+    /// not bring the child back. Nothing has changed.
+    #[error(
+        "the child was not stopped: {UNSAVED_TURN}; or send the child a durable message that calls `cx.stop()`"
+    )]
+    UnsavedTurn,
     /// It is unknown whether the child was stopped. Try again: [`NotFound`](Self::NotFound) then
     /// means that it was stopped.
     #[error("nobody knows whether the child was stopped; stop it again to find out: {0}")]
