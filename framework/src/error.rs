@@ -6,8 +6,8 @@ use crate::actor::context::TooManyTasks;
 use crate::actor::request::{CallError, CastError, HandlerError};
 use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
-use crate::durable::ReadError;
 use crate::durable::events::InvalidPosition;
+use crate::durable::{NotFound, ReadError};
 use crate::runtime::private_text::{PrivateText, TextKind, format_error};
 use crate::storage::SaveError;
 use crate::subscription::SubscriptionError;
@@ -99,6 +99,7 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
             _ if kind == TextKind::Panic || quotes_panic(&text) => 500,
             (Some(CallError::UnsavedTurn { .. }), _) => 500,
             (Some(CallError::KeyTooLong), _) => 400,
+            (Some(CallError::NotFound), _) => 404,
             (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
             (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)
             | (_, Some(SaveError::TooLarge(_))) => 413,
@@ -106,8 +107,10 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
             (Some(CallError::TooManyKeys), _) => 429,
             _ if matches!(any.downcast_ref(), Some(ReadError::Unreadable(_))) => 500,
             _ if any.is::<InvalidPosition>() => 400,
+            _ if any.is::<NotFound>() => 404,
             _ => match any.downcast_ref() {
                 Some(SubscriptionError::Refused(_)) => 403,
+                Some(SubscriptionError::Failed(CallError::NotFound)) => 404,
                 Some(SubscriptionError::Pruned { .. } | SubscriptionError::Replaced) => 410,
                 _ => 503,
             },

@@ -53,6 +53,7 @@ const ERRORS: &[&str] = &[
     "schema_mismatch",
     "malformed",
     "self_call",
+    "not_found",
     "no_reply",
     "lease_expired",
     "too_long",

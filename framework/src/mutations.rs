@@ -42,6 +42,12 @@ pub enum ActorMutation {
     InitPostponesReminder,
     /// The state of a new key is not saved while it equals the default (G11).
     OmitsDefault,
+    /// An actor without a saved state runs its `#[init]` before any `#[create]` method (G18).
+    InitsAbsent,
+    /// A `#[create]` method that fails leaves the value from the `#[init]` saved (G18).
+    CreatesDespiteUndo,
+    /// A durable message counts as delivered although its receiver is absent (G18).
+    DropsForAbsent,
     /// A planned end does not handle the casts in the mailbox (S12).
     DropsAcceptedCasts,
     /// An actor ends as idle although a delayed cast of its own is pending (S12).

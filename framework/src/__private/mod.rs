@@ -6,6 +6,7 @@ mod context_probes;
 mod error_probes;
 mod fields;
 mod macro_support;
+mod not_found;
 mod structure;
 mod values;
 
@@ -22,6 +23,7 @@ pub use self::macro_support::{
     InitArgument, LacksDefault, NeedsArguments, OneActorImplOnly_WriteAPlainImplForTheRest,
     StartsAsDefault, Visible, expect_actor, expect_send, with_intensity,
 };
+pub use self::not_found::{LacksNotFound, NotFoundProbe};
 pub use self::structure::{FieldShape, NoShape, VariantTags, has_empty_value, shape_of};
 pub use self::values::{
     ArgumentOf, HasArgument, HasArguments, HasMethods, HasReply, OlderArgument, ValueProbe,
@@ -118,4 +120,5 @@ macro_rules! __simulation_hooks {
 }
 pub use crate::durable::autosave::early_exit::EarlyExit;
 pub use crate::durable::autosave::{Autosaved, note_shared_hook};
+pub use crate::durable::creation::{NotFoundReply, expect_autosaved};
 pub use crate::durable::upgrade::encode_optional;

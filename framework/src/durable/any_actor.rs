@@ -3,13 +3,14 @@
 //! Each turn of an actor with a store runs its method through this trait, so that the code around
 //! the method is compiled only once.
 
+use super::creation::create;
 use super::field::{AnyField, field_of};
-use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::handler::{Handler, Hook};
-use crate::actor::request::MethodKind;
 use crate::actor::request::reply::Answerer;
+use crate::actor::request::{Failure, MethodKind};
 use crate::actor::system::System;
+use crate::actor::{Actor, Value};
 use crate::header::exit::ExitReason;
 use crate::lease::fencing::FencingToken;
 use crate::runtime::memory::pooled_future::PooledFuture;
@@ -38,6 +39,12 @@ pub(crate) trait AnyActor: Send {
     /// Decodes a saved reminder as the message to run, or returns why this program cannot read it.
     fn read(&mut self, message: &SavedMessage) -> Result<(), String>;
 
+    /// Runs the `#[init]` of an absent actor.
+    fn create(&mut self) -> PooledFuture<'_, Result<(), ExitReason>>;
+
+    /// Drops the message without running its method. Its caller gets `failure`.
+    fn skip(&mut self, failure: Failure);
+
     /// Runs the message's method, or returns its future if it is async.
     fn begin(&mut self) -> Option<Handler<'_>>;
 
@@ -45,7 +52,7 @@ pub(crate) trait AnyActor: Send {
 }
 
 pub(super) struct TypedActor<'a, A: Actor> {
-    pub(super) actor: &'a mut A,
+    pub(super) actor: &'a mut Value<A>,
     pub(super) cx: &'a mut Context<A>,
     /// `None` for a hook, and for a reminder until `AnyActor::read` has decoded it.
     pub(super) envelope: Option<A::Envelope>,
@@ -57,7 +64,10 @@ impl<A: Actor> AnyActor for TypedActor<'_, A> {
     }
 
     fn parts(&mut self) -> (Option<&mut dyn AnyField>, AnyContext<'_>) {
-        (field_of(self.actor), self.cx.any())
+        match self.actor {
+            Ok(actor) => (field_of(actor), self.cx.any()),
+            Err(_) => (None, self.cx.any()),
+        }
     }
 
     fn stop_with(&mut self, reason: ExitReason) {
@@ -94,12 +104,28 @@ impl<A: Actor> AnyActor for TypedActor<'_, A> {
         }
     }
 
+    fn create(&mut self) -> PooledFuture<'_, Result<(), ExitReason>> {
+        if A::HAS_CREATE {
+            return PooledFuture::new(create(self.actor, self.cx));
+        }
+        unreachable!("only an actor with `#[create]` methods can be absent")
+    }
+
+    fn skip(&mut self, failure: Failure) {
+        if A::HAS_CREATE
+            && let Some(mut envelope) = self.envelope.take()
+        {
+            A::port(&mut envelope).fail(failure);
+        }
+    }
+
     fn begin(&mut self) -> Option<Handler<'_>> {
+        let Ok(actor) = self.actor else { return None };
         match self.envelope.take() {
             Some(envelope) if A::is_async(&envelope) => {
-                return Some(self.actor.handle(envelope, self.cx));
+                return Some(actor.handle(envelope, self.cx));
             }
-            Some(envelope) => self.actor.handle_now(envelope, self.cx),
+            Some(envelope) => actor.handle_now(envelope, self.cx),
             None => {}
         }
         None
@@ -107,5 +133,12 @@ impl<A: Actor> AnyActor for TypedActor<'_, A> {
 
     fn begin_hook(&mut self, hook: Hook) -> PooledFuture<'_, ()> {
         hook.begin(self.actor, self.cx)
+    }
+}
+
+impl dyn AnyActor + '_ {
+    /// Returns whether the message must be refused, because its actor is not created.
+    pub(super) fn is_not_found(&mut self) -> bool {
+        self.kind().needs_state && self.cx().is_absent()
     }
 }

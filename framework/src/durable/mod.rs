@@ -57,6 +57,7 @@
 //! | do work outside of the program | an [`Effect`], with [`cx.run`](crate::Context::run) | [`EffectAttempt`], [`EffectError`], [`GaveUp`], [`StreamingEffect`] |
 //! | get a message later, also after a restart | [`cx.remind`](crate::Context::remind) and [`remind_every`](crate::Context::remind_every) | [`REMINDERS_MAX`] |
 //! | make a call safe to repeat | [`once`](crate::Request::once), at the caller | [`OnceCall`] |
+//! | refuse calls until a key is created | `#[create]` on the methods that may create it | [`NotFound`] |
 //! | delete the state, the tables and the reminders | [`cx.forget`](crate::Context::forget) | |
 //!
 //! An actor with a store but no state can stage the same parts.
@@ -73,6 +74,7 @@
 // field        the saved state as a field of the actor's struct
 // saving       collects changes, and stages or writes them
 // autosave/    runs each turn as a transaction
+// creation     actors that exist only after a `#[create]` method
 // turn/        decides what is saved, answered and repeated when a method ends
 // any_actor    an actor without its type, for code that is compiled only once
 // reminders/   messages that an actor saves for itself, and their delivery
@@ -89,6 +91,7 @@
 pub(crate) mod any_actor;
 pub(crate) mod autosave;
 pub(crate) mod callbacks;
+pub(crate) mod creation;
 pub(crate) mod effects;
 pub(crate) mod events;
 pub(crate) mod field;
@@ -103,6 +106,7 @@ mod types;
 pub(crate) mod upgrade;
 pub(crate) mod view;
 
+pub use self::creation::NotFound;
 pub use self::effects::{
     Effect, EffectAttempt, EffectError, EffectRun, Progress, StreamingEffect, StreamingRun,
 };

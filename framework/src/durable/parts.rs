@@ -38,6 +38,8 @@ pub(crate) struct Durable {
     lifetime: Option<(Duration, Instant)>,
     /// Whether the `#[init]` runs.
     pub(crate) is_starting: bool,
+    /// Whether this incarnation has deleted its state, and has saved none since.
+    pub(super) has_forgotten: bool,
 }
 
 impl Durable {
@@ -53,6 +55,7 @@ impl Durable {
             autosave: Autosave::default(),
             lifetime: None,
             is_starting: false,
+            has_forgotten: false,
         }
     }
 
@@ -85,13 +88,18 @@ impl Durable {
         self.feeds.collect(&changes);
         if let Some((_, state)) = Change::last_state(&changes) {
             self.autosave.origin = state.map_or(FieldOrigin::Forgotten, |_| FieldOrigin::Record);
-            self.autosave.has_unsaved_start = false;
+            (self.autosave.has_unsaved_start, self.has_forgotten) = (false, state.is_none());
         }
         if let Some((_, since)) = &mut self.lifetime {
             *since = Instant::now();
         }
         let gate = outputs::running().map(|it| it as _);
         self.record.write(changes, self.reminders.serving(), gate)
+    }
+
+    /// Returns whether the actor has `#[create]` methods and no saved state.
+    pub(super) fn is_absent(&self) -> bool {
+        self.autosave.has_create && self.record.state().is_none()
     }
 
     /// Returns the state to which an undo returns the field.

@@ -75,7 +75,8 @@ impl<A: Actor> Saving<'_, A> {
     /// - **It keeps its order** among the durable messages of this actor to the same receiver.
     /// - **It is never dropped silently.** If the method panics, returns `Err` or calls
     ///   [`fail`](Context::fail) before it saves, the message comes again. Later messages for that
-    ///   receiver wait, and the cluster's status reports the message.
+    ///   receiver wait, and the cluster's status reports the message. The same holds until a
+    ///   receiver with `#[create]` methods is created.
     ///
     /// The receiver is a singleton, a keyed actor or a child of `quorate-regions`. Its reply is
     /// discarded, unless [`then`](Request::then) names a method for it. Arguments are read by later
@@ -128,6 +129,7 @@ impl<M: Method> Request<'_, M> {
     /// - **An `Err` is the reply**, and undoes the receiver's turn. The call is repeated only after
     ///   a panic, after a failure of the store, or after a [`HandlerError`](crate::HandlerError)
     ///   with the status 503 or 429.
+    /// - **A receiver that is not created** replies with [`NotFound`](super::NotFound).
     /// - **The turn must be one write.** It is undone if it changes anything after a checkpoint,
     ///   keeps its reply port for later, or replies with more than 64 KiB. The call
     ///   then stays in the outbox, and the cluster's status reports it.
@@ -139,6 +141,7 @@ impl<M: Method> Request<'_, M> {
         M::Actor: Autosaved,
         M::Reply: Message,
     {
+        let () = M::ANSWERS_DURABLE_CALLS;
         let callback = Callback::of::<A, F>(<M::Reply>::SCHEMA);
         DurableCall(
             EncodedMessage::of(self).with_callback(callback),
@@ -158,6 +161,7 @@ impl<M: Method> Request<'_, M> {
         M::Actor: Autosaved,
         M::Reply: Message,
     {
+        let () = M::ANSWERS_DURABLE_CALLS;
         let callback = Callback::of::<A, F>(<M::Reply>::SCHEMA).and_then(|it| it.passing(&value));
         DurableCall(
             EncodedMessage::of(self).with_callback(callback),

@@ -26,6 +26,8 @@ pub(super) struct InitCasts {
 #[derive(Default)]
 pub(super) struct InitState {
     is_running: bool,
+    /// The number of times that a `#[create]` method has begun to create the actor.
+    creations: u32,
     casts: Option<Box<InitCasts>>,
 }
 
@@ -55,6 +57,17 @@ impl HeaderRef {
 }
 
 impl Header {
+    /// Notes that the actor is created anew, so that its earlier casts to itself are void (G18).
+    pub(crate) fn begin_creation(&self) {
+        let mut state = self.init_state().lock();
+        (state.creations, state.casts) = (state.creations.wrapping_add(1), None);
+    }
+
+    /// Returns a number that each [`begin_creation`](Self::begin_creation) changes.
+    pub(crate) fn creations(&self) -> u32 {
+        self.rare.get().map_or(0, |it| it.init.lock().creations)
+    }
+
     /// Notes whether the reinitialisation that begins follows an undo.
     pub(crate) fn note_undo(&self, follows_undo: bool) {
         self.init_state().lock().casts(self).follows_undo = follows_undo;

@@ -11,9 +11,9 @@ use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::To;
-use crate::actor::request::Refusal;
 use crate::actor::request::guard::{SessionGuard, UntrustedSender};
 use crate::actor::request::reply::{Port, ReplyPort};
+use crate::actor::request::{Failure, Refusal};
 use crate::actor::system::System;
 use crate::admission::AdmissionQueue;
 use crate::header::Header;
@@ -134,7 +134,7 @@ pub fn registered_name<A: Actor>(cx: &Context<A>) -> Option<&'static str> {
 
 /// Answers [`CallError::Busy`](crate::CallError::Busy) to a call that has changed nothing.
 pub fn refuse_as_busy<T: Send + 'static>(mut reply: ReplyPort<T>) {
-    reply.refuse(Refusal::Busy);
+    reply.fail(Failure::Refused(Refusal::Busy));
 }
 
 /// Delivers the outbox that is saved in a store, for an actor that is not running. Completes when

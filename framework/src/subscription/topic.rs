@@ -164,9 +164,13 @@ impl<T: Clone + Send + Sync + 'static> Topic<T> {
     }
 
     async fn attempt(&self, asked: Position) -> Progress<T> {
-        let Events(answer) = unthrottled(self.method.call(asked))
-            .await
-            .map_err(SubscriptionError::Failed)?;
+        let Events(answer) =
+            unthrottled(self.method.call(asked))
+                .await
+                .map_err(|error| match error {
+                    CallError::NotFound if asked.history.is_some() => SubscriptionError::Replaced,
+                    error => SubscriptionError::Failed(error),
+                })?;
         let EventPage {
             after,
             events,

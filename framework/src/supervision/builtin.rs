@@ -17,6 +17,7 @@ macro_rules! builtin_supervisor {
             type Message = $crate::supervision::SupervisorMessage;
             type Envelope = $crate::supervision::SupervisorMessage;
             type Handle = $handle;
+            type Absence = std::convert::Infallible;
             const POLICY: $crate::header::policy::Policy = $crate::header::policy::Policy::DEFAULT;
             const NAME: &'static str = $name;
             const WIRE: Option<$crate::actor::request::ActorWire<Self>> = None;

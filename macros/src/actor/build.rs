@@ -29,6 +29,18 @@ const HOOKS: &[&str] = &[
     "undelivered",
 ];
 
+/// The attributes that only a message may have, each with the error for any other method.
+const MARKS_OF_MESSAGES: [(&str, &str); 2] = [
+    (
+        "was",
+        "the name of a hook or a private method is not stored: remove this",
+    ),
+    (
+        "create",
+        "only a message can create its actor: put `#[create]` on a `pub` method with `&mut self`",
+    ),
+];
+
 const UNSEEN_METHODS: &str = "`#[actor]` cannot see the methods of this macro, so they are no messages: let the macro write the whole `#[actor] impl`, or move this call to a plain `impl`";
 
 /// Reads the arguments of `#[actor]` on the impl.
@@ -169,20 +181,17 @@ fn generics(input: &ImplInput, ty: &SelfType) -> Generics {
     generics
 }
 
-/// Checks the attribute `#[was]`. Returns the method without the attributes that are
+/// Checks the attributes that only a message may have. Returns the method without those that are
 /// misplaced, so that the compiler does not report them a second time.
 fn checked_marks(method: &MethodInput, problems: &mut Problems) -> MethodInput {
     let mut checked = method.clone();
-    let is_misplaced = !is_message(method) || !with_names(&method.attrs, HOOKS).is_empty();
-    for attribute in with_names(&method.attrs, &["was"])
-        .into_iter()
-        .filter(|_| is_misplaced)
-    {
-        problems.at(
-            attribute,
-            "the name of a hook or a private method is not stored: remove this",
-        );
-        checked.attrs.retain(|it| it != attribute);
+    if !is_message(method) || !with_names(&method.attrs, HOOKS).is_empty() {
+        for (name, text) in MARKS_OF_MESSAGES {
+            for attribute in with_names(&method.attrs, &[name]) {
+                problems.at(attribute, text);
+                checked.attrs.retain(|it| it != attribute);
+            }
+        }
     }
     upgrade::remove_pipelined(&mut checked.attrs, problems);
     for argument in &mut checked.sig.inputs {
@@ -276,7 +285,7 @@ fn add_hook(hooks: &mut Hooks, hook: Hook, problems: &mut Problems) {
 fn as_message(method: &MethodInput) -> TokenStream {
     let mut method = allow_unused_context(method.clone());
     method.attrs.retain(|it| {
-        !["reminded", "was"]
+        !["create", "reminded", "was"]
             .iter()
             .any(|name| it.path().is_ident(name))
     });

@@ -121,6 +121,16 @@ impl Actor {
         !self.generics.params.is_empty()
     }
 
+    /// Returns the first `#[create]` of any method.
+    pub(crate) fn create_mark(&self) -> Option<&Attribute> {
+        self.messages.iter().find_map(Message::create_mark)
+    }
+
+    /// Returns whether a method must be refused while the actor has no saved state.
+    pub(crate) fn needs_state(&self, message: &Message) -> bool {
+        message.create_mark().is_none() && self.create_mark().is_some()
+    }
+
     /// Returns the name of the message enum.
     pub(crate) fn message_ident(&self) -> Ident {
         let chosen = self.options.message.clone();
@@ -168,6 +178,10 @@ impl Message {
     /// Returns whether the method takes the context or a reply port.
     pub(crate) fn may_stage(&self) -> bool {
         self.params.iter().any(|it| !it.is_argument())
+    }
+
+    pub(crate) fn create_mark(&self) -> Option<&Attribute> {
+        self.attributes(&["create"]).first().copied()
     }
 
     /// Returns the type that a call is answered with.

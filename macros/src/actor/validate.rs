@@ -74,6 +74,21 @@ fn check_message(message: &Message, actor: &Ident, local: bool, problems: &mut P
     }
     check_reply(&message.output, local, problems);
     check_reminded(message, local, problems);
+    check_create(message, problems);
+}
+
+fn check_create(message: &Message, problems: &mut Problems) {
+    let Some(mark) = message.create_mark() else {
+        return;
+    };
+    if mark.meta.require_path_only().is_err() {
+        problems.at(mark, "`#[create]` takes no arguments: remove them");
+    } else if !message.is_mut() {
+        problems.at(
+            mark,
+            "a method with `&self` saves no state, so it cannot create one: write `&mut self`",
+        );
+    }
 }
 
 fn check_reminded(message: &Message, local: bool, problems: &mut Problems) {

@@ -194,6 +194,7 @@ fn implementation(supervisor: &Supervisor) -> TokenStream {
                 type Message = ::quorate::__private::SupervisorMessage;
                 type Envelope = ::quorate::__private::SupervisorMessage;
                 type Handle = #handle;
+                type Absence = ::core::convert::Infallible;
                 const POLICY: ::quorate::__private::Policy = ::quorate::__private::Policy::DEFAULT;
                 const NAME: &'static str = ::core::concat!(::core::env!("CARGO_PKG_NAME"), #wire_name);
                 const WIRE: ::core::option::Option<::quorate::__private::ActorWire<Self>> = ::core::option::Option::None;

@@ -252,6 +252,9 @@ impl JsonCallEnd {
             CallEnd::Failed(it) if it.error == CallError::AlreadyHandled => {
                 Self::Unprinted(it.error.to_string())
             }
+            CallEnd::Failed(it) if it.error == CallError::NotFound => {
+                return Err((NOT_FOUND, it.error.to_string()));
+            }
             CallEnd::Failed(it) if it.may_have_been_handled => Self::InDoubt(it.error.to_string()),
             CallEnd::Failed(it) if it.error != CallError::Malformed => {
                 return Err((NO_ANSWER, it.error.to_string()));

@@ -224,6 +224,7 @@ impl From<CallError> for HttpProblem {
                 let why = "the request was handled before, and its reply was not kept";
                 Self::new(409, "already_handled", Yes, why)
             }
+            CallError::NotFound => Self::new(404, "not_found", No, "the key does not exist"),
             CallError::TooLong { .. } => Self::new(413, "too_large", No, text),
             CallError::NotSaved(SaveError::TooLarge(_)) => Self::new(413, "too_large", Maybe, text),
             CallError::Busy | CallError::Full => Self::new(503, "unavailable", No, text),

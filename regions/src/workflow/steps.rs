@@ -55,6 +55,7 @@ impl Steps {
         M::Actor: Autosaved,
         M::Reply: Storable,
     {
+        let () = M::ANSWERS_DURABLE_CALLS;
         let start = step::call(EncodedMessage::of(request), false);
         Step::new(&self.0, name.into(), start, Run::required)
     }

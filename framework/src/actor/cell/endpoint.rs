@@ -156,7 +156,7 @@ impl<A: Actor> ActorCell<A> {
         let (message, system) = (attempt.take_message(), self.system());
         let is_release = attempt.is_release;
         let is_allowed = message.attachment.is_none() || port.is_trusted();
-        let reply = method_of::<A>(&message.method).map(|it| it.reply);
+        let reply = method_of::<A>(&message.method).map(|it| (it.reply, it.not_found));
         let call = OnceDelivery::durable(attempt, (&message, reply), port);
         if !is_allowed {
             call.refuse("only a node may send a durable call, or an answer".to_owned());

@@ -38,7 +38,7 @@ fn refuse_now<A: Actor>(item: Item<A>, refusal: &Refusal) {
     }
     let port = A::port(&mut envelope);
     if port.is_call() {
-        port.refuse(refusal.clone());
+        port.fail(Failure::Refused(refusal.clone()));
     } else {
         metrics::lost(A::NAME, refusal.label());
         A::undelivered(A::into_message(envelope));

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::durable::NotFound;
 use crate::header::deadlock::WaitStep;
 use crate::header::exit::ExitReason;
 #[cfg(doc)]
@@ -107,6 +108,10 @@ pub enum CallError {
         /// The called method.
         method: &'static str,
     },
+    /// The actor has `#[create]` methods and no saved state, and the called method is another one.
+    /// Not handled, and nothing is stored, so the same idempotency key works after the creation.
+    #[error("{NotFound}")]
+    NotFound,
     /// The handler dropped the reply port without a reply. Handled.
     #[error("the handler dropped the reply port without a reply")]
     NoReply,
@@ -206,6 +211,7 @@ impl CallError {
             | Self::UnknownMessage { .. }
             | Self::SchemaMismatch { .. }
             | Self::SelfCall
+            | Self::NotFound
             | Self::UnsavedTurn { .. }
             | Self::TooLong { .. }
             | Self::KeyReused
@@ -252,6 +258,7 @@ impl CallError {
             Self::SchemaMismatch { .. } => "schema_mismatch",
             Self::Malformed => "malformed",
             Self::SelfCall => "self_call",
+            Self::NotFound => "not_found",
             Self::NoReply => "no_reply",
             Self::LeaseExpired => "lease_expired",
             Self::TooLong { .. } => "too_long",
@@ -425,6 +432,8 @@ pub enum Refusal {
     Superseded,
     /// The node could not answer the call by its deadline.
     Busy,
+    /// The actor has no saved state, and the method does not create one.
+    NotFound,
     /// The guard of the session does not allow the request, for this reason.
     Denied(Arc<str>),
 }
@@ -442,6 +451,7 @@ impl Refusal {
             Self::Malformed => "malformed",
             Self::LeaseExpired => "lease_expired",
             Self::Superseded => "superseded",
+            Self::NotFound => "not_found",
             Self::Busy => "busy",
             Self::Denied(_) => "denied",
         }

@@ -12,7 +12,7 @@ tokio::task_local! {
 
 /// Why a request has no reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// The request was certainly not handled.
     Refused(Refusal),
     /// The request may have been handled, in whole or in part. It is never sent again.
@@ -40,6 +40,7 @@ impl Failure {
                 }
                 Refusal::Expired => CallError::Timeout,
                 Refusal::Full => CallError::Full,
+                Refusal::NotFound => CallError::NotFound,
                 Refusal::Busy => CallError::Busy,
                 Refusal::Denied(why) => CallError::Denied(why),
                 Refusal::UnknownMessage => CallError::UnknownMessage { actor, method },

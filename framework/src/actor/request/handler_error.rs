@@ -37,6 +37,7 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// | --- | --- |
 /// | [`CallError::KeyTooLong`], [`InvalidPosition`] | 400 |
 /// | [`SubscriptionError::Refused`] | 403 |
+/// | [`CallError::NotFound`], [`NotFound`] | 404 |
 /// | [`CallError::AlreadyHandled`], [`CallError::TooOld`] | 409 |
 /// | [`SubscriptionError::Pruned`], [`SubscriptionError::Replaced`] | 410 |
 /// | [`CallError::TooLong`], [`SaveError::TooLarge`] | 413 |
@@ -50,11 +51,13 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// [`CallError::Busy`]: crate::CallError::Busy
 /// [`CallError::KeyReused`]: crate::CallError::KeyReused
 /// [`CallError::KeyTooLong`]: crate::CallError::KeyTooLong
+/// [`CallError::NotFound`]: crate::CallError::NotFound
 /// [`CallError::TooLong`]: crate::CallError::TooLong
 /// [`CallError::TooManyKeys`]: crate::CallError::TooManyKeys
 /// [`CallError::TooOld`]: crate::CallError::TooOld
 /// [`CallError::UnsavedTurn`]: crate::CallError::UnsavedTurn
 /// [`InvalidPosition`]: crate::streams::InvalidPosition
+/// [`NotFound`]: crate::durable::NotFound
 /// [`SubscriptionError::Pruned`]: crate::streams::SubscriptionError::Pruned
 /// [`SubscriptionError::Refused`]: crate::streams::SubscriptionError::Refused
 /// [`SubscriptionError::Replaced`]: crate::streams::SubscriptionError::Replaced

@@ -17,7 +17,7 @@ use super::reply::Answerer;
 use super::{CallError, Method};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
-use crate::actor::cell::state::{ActorState, TimeSlice};
+use crate::actor::cell::state::{ActorState, TimeSlice, present};
 use crate::header::exit::ExitReason;
 use crate::header::{current, panics};
 use crate::lease::fencing::FencingToken;
@@ -217,7 +217,7 @@ fn run<M: Method>(
     let result = {
         let _in_span = notes.span.as_deref().map(Span::enter);
         let run = || {
-            let result = method.run(actor, cx);
+            let result = method.run(present(actor), cx);
             cell.end_sample(sample);
             result
         };
@@ -261,11 +261,11 @@ fn run_until_wait<A: Actor>(
             let handler = state.begin_handler(|actor, cx| cx.transaction(actor, envelope, None));
             handler.poll(&mut Context::from_waker(waker))
         } else if A::is_async(&envelope) {
-            let handler = state.begin_handler(|actor, cx| actor.handle(envelope, cx).0);
+            let handler = state.begin_handler(|actor, cx| present(actor).handle(envelope, cx).0);
             handler.poll(&mut Context::from_waker(waker))
         } else {
             let ActorState { actor, cx } = state.get();
-            actor.handle_now(envelope, cx);
+            present(actor).handle_now(envelope, cx);
             Poll::Ready(())
         };
         match polled {

@@ -339,8 +339,8 @@ pub trait Port {
     fn attach(&mut self, port: RemotePort, deadline: Option<Instant>);
     /// Notes that an incarnation with a lease or a gate handles the message.
     fn bind(&mut self, answerer: &Answerer);
-    /// Answers that the message was not handled.
-    fn refuse(&mut self, refusal: Refusal);
+    /// Answers that there is no reply.
+    fn fail(&mut self, failure: Failure);
 }
 
 /// An incarnation, and its gate. After its lease has expired, ports answer nothing in its name.
@@ -393,8 +393,8 @@ impl<T: Send + 'static> Port for ReplyPort<T> {
         ext.answerer = Some(OpenWork::of_port(answerer.0.clone()));
     }
 
-    fn refuse(&mut self, refusal: Refusal) {
-        self.answer_failure(Failure::Refused(refusal));
+    fn fail(&mut self, failure: Failure) {
+        self.answer_failure(failure);
     }
 }
 

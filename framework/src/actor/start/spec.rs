@@ -164,7 +164,11 @@ impl<A: Actor> ChildSpec<A> {
     /// Calls `hook` after each `#[init]` that has made the actor.
     #[doc(hidden)]
     pub fn after_init(mut self, hook: impl Fn(&Context<A>) + Send + Sync + 'static) -> Self {
-        self.start = self.start.followed_by(move |cx| hook(cx));
+        self.start = self.start.followed_by(move |cx, is_made| {
+            if is_made {
+                hook(cx);
+            }
+        });
         self
     }
 
@@ -185,7 +189,7 @@ impl<A: Actor> ChildSpec<A> {
     /// default is 24 hours, and less than a minute counts as a minute. A change does not apply to
     /// keys that are already saved.
     pub fn keep_idempotency_keys(mut self, time: Duration) -> Self {
-        self.start = self.start.followed_by(move |cx| {
+        self.start = self.start.followed_by(move |cx, _| {
             cx.durable()
                 .into_iter()
                 .for_each(|it| it.receipts().keep_keys(time));
@@ -228,7 +232,9 @@ impl<A: Actor> ChildSpec<A> {
 
     #[inline]
     pub(crate) fn with_start(mut start: StartFn<A>) -> Self {
-        if A::IS_AUTOSAVED {
+        if A::HAS_CREATE {
+            start = start.unless_absent();
+        } else if A::IS_AUTOSAVED {
             start = start.needing_store();
         }
         Self {

@@ -47,7 +47,7 @@ impl<A: Actor> StartFn<A> {
         Self::Saved(self.into_saved(), None)
     }
 
-    fn into_saved(self) -> Arc<SavedFn<A>> {
+    pub(crate) fn into_saved(self) -> Arc<SavedFn<A>> {
         match self {
             Self::Sync(start) => Arc::new(move |cx, _| Box::pin(std::future::ready(start(cx)))),
             Self::Async(start) => Arc::new(move |cx, _| start(cx)),
@@ -55,15 +55,13 @@ impl<A: Actor> StartFn<A> {
         }
     }
 
-    /// Returns the start that calls `hook` once the actor is made.
+    /// Returns the start that ends by calling `hook`, and tells it whether the actor was made.
     pub(crate) fn followed_by(
         self,
-        hook: impl Fn(&mut Context<A>) + Send + Sync + 'static,
+        hook: impl Fn(&mut Context<A>, bool) + Send + Sync + 'static,
     ) -> Self {
         let finish = Arc::new(move |started, cx: &mut Context<A>| {
-            if matches!(started, Ok(Start::Ready(_))) {
-                hook(cx);
-            }
+            hook(cx, matches!(started, Ok(Start::Ready(_))));
             started
         });
         match self {

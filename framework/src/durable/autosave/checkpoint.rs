@@ -75,6 +75,10 @@ impl AnyContext<'_> {
         let durable = self.durable().ok_or_else(no_store)?;
         let autosave = durable.autosave();
         let why = match autosave.turn.field_address {
+            _ if autosave.is_creating => {
+                "a checkpoint before the `#[create]` method would create the actor even if that \
+                 method fails; remove `cx.save` from the `#[init]`"
+            }
             Some(field) if field != address => {
                 "`cx.save` was given a value other than the `#[autosaved]` field; assign the value \
                  to the field, and pass the field itself"

@@ -13,7 +13,7 @@
 //! until its write is confirmed. Right after the user's code, the turn is *settled*: either the
 //! changed field is staged, or the turn is undone. All staged changes then go into one write.
 //!
-//! The rules G11 to G17 are in `docs/internals/turns.md`.
+//! The rules G11 to G18 are in `docs/internals/turns.md`.
 
 mod call_reply;
 mod checkpoint;
@@ -56,6 +56,10 @@ pub(crate) struct Autosave {
     /// Whether the actor has an `#[autosaved]` field.
     pub(super) has_field: bool,
     has_other_fields: bool,
+    /// Whether the actor has `#[create]` methods.
+    pub(super) has_create: bool,
+    /// Whether the start of the actor runs, as the first part of the turn of such a method.
+    pub(super) is_creating: bool,
     /// Whether the `#[init]` has taken the saved state as a parameter, or has read a table.
     init_sees_state: bool,
     /// Whether the `#[init]` gives the field a value other than its default, without taking it.
@@ -65,7 +69,7 @@ pub(crate) struct Autosave {
     /// Whether the saved state was deleted, although the actor's other fields may still hold data
     /// that the `#[init]` has derived from that state. The `#[init]` must then run again. This is
     /// put off until a message arrives, because the `#[init]` may stage a change and so recreate
-    /// the deleted record.
+    /// the deleted record. An actor with `#[create]` methods then only drops its value.
     is_stale: bool,
     /// Whether the `#[init]` has changed the field, and that change has not been written yet.
     pub(super) has_unsaved_start: bool,
@@ -77,7 +81,8 @@ pub(crate) struct Autosave {
 pub(super) struct OpenTurn {
     /// Whether the method takes `&mut self`.
     is_mut: bool,
-    /// Whether the turn handles a call or a cast, and so is no hook, reminder or durable message.
+    /// Whether the turn saves a missing state even if it changes nothing. Only a call does, and a
+    /// cast unless the actor has just forgotten its state, because all others may be left over.
     is_request: bool,
     /// Whether the method has returned an `Err`, or has sent one to its port.
     pub(super) has_error: bool,
@@ -153,8 +158,8 @@ impl AnyContext<'_> {
         let changes = self.with_start(staged.changes);
         self.write_sized(changes, staged.entry_bytes).await?;
         if let Some(autosave) = self.autosave().filter(|_| staged.forgets) {
-            autosave.is_stale =
-                autosave.has_field && (autosave.init_sees_state || autosave.init_sets_field);
+            let is_derived = autosave.init_sees_state || autosave.init_sets_field;
+            autosave.is_stale = autosave.has_create || (autosave.has_field && is_derived);
         }
         Ok(())
     }

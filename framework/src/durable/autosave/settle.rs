@@ -109,16 +109,16 @@ impl AnyContext<'_> {
             .zip(now.as_ref())
             .is_some_and(|it| !durable.is_unchanged(it.0, it.1));
         if has_left_early
-            && (is_changed || !durable.staged().is_empty())
+            && (is_changed || !durable.staged().is_empty() || durable.is_absent())
             && !ActorMutation::SavesAfterEarlyExit.is_planted()
         {
             return Err(SaveError::Failed(format!(
-                "`{method}` has left by `?` on an `Option` after a change, so its turn is undone; \
-                 return a `Result`, or keep the change with `let .. else {{ return None }}`"
+                "`{method}` has left by `?` on an `Option` after a change or a creation, so its turn \
+                 is undone; return a `Result`, or keep the change with `let .. else {{ return None }}`"
             )));
         }
         // A caller relies on the value even if it equals the default, which a deploy may change.
-        let is_first = is_request
+        let is_first = (is_request || durable.autosave().has_create)
             && durable.record().state().is_none()
             && !ActorMutation::OmitsDefault.is_planted();
         self.check_after_checkpoint(now.as_ref())?;
@@ -170,7 +170,10 @@ impl AnyContext<'_> {
                 has_undone = true;
             }
         }
-        if has_undone {
+        if durable.is_absent() {
+            // The creation is undone, and with it the `#[init]`.
+            durable.autosave().is_stale = true;
+        } else if has_undone {
             self.renew_derived_fields();
         }
         Ok(())

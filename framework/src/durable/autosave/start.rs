@@ -40,6 +40,7 @@ impl<A: Actor> Loader<A> {
             let reader = const { &(SavedMessage::read::<A> as ReadMessage<A>) };
             let autosave = Autosave {
                 has_field: A::IS_AUTOSAVED,
+                has_create: A::HAS_CREATE,
                 has_other_fields: const { has_other_fields::<A>() },
                 is_loaded_later: true,
                 ..Autosave::default()
@@ -117,7 +118,10 @@ impl AnyContext<'_> {
 
     /// Loads the field unless the `#[init]` has taken it, and makes its value the one to which an
     /// undo returns.
-    fn settle_start(&mut self, field: Option<&mut dyn AnyField>) -> Result<(), ExitReason> {
+    pub(in crate::durable) fn settle_start(
+        &mut self,
+        field: Option<&mut dyn AnyField>,
+    ) -> Result<(), ExitReason> {
         let system = self.system();
         let Some(durable) = self.durable() else {
             return Ok(());

@@ -8,11 +8,11 @@ use super::settle::settle;
 use super::{FieldOrigin, OpenTurn};
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::handler::Hook;
-use crate::actor::{Actor, outputs};
+use crate::actor::request::{CallError, Failure};
+use crate::actor::{Actor, Value, outputs};
 use crate::durable::any_actor::{AnyActor, TypedActor};
 use crate::durable::once::{self, OnceDelivery};
 use crate::durable::reminders;
-use crate::durable::turn::DeliveryKind;
 use crate::header::exit::ExitReason;
 use crate::header::panics;
 use crate::metrics;
@@ -21,8 +21,10 @@ use crate::runtime::memory::pooled_future::PooledFuture;
 
 /// The cause of a turn.
 enum Cause {
-    /// A message of the mailbox. It has a delivery if it has an idempotency key, or is durable.
-    Message(Option<Arc<OnceDelivery>>),
+    Call,
+    Cast,
+    /// A call with an idempotency key, or a durable message.
+    Attempt(Arc<OnceDelivery>),
     Reminder,
     Hook(Hook),
 }
@@ -38,22 +40,27 @@ impl<A: Actor> Context<A> {
     /// Returns the turn of a message.
     pub(crate) fn transaction<'a>(
         &'a mut self,
-        actor: &'a mut A,
-        envelope: A::Envelope,
+        actor: &'a mut Value<A>,
+        mut envelope: A::Envelope,
         once: Option<Arc<OnceDelivery>>,
     ) -> PooledFuture<'a, ()> {
-        self.begin_turn(actor, Some(envelope), Cause::Message(once))
+        let cause = match once {
+            Some(call) => Cause::Attempt(call),
+            None if A::port(&mut envelope).is_call() => Cause::Call,
+            None => Cause::Cast,
+        };
+        self.begin_turn(actor, Some(envelope), cause)
     }
 
     /// Returns the turn that follows when the timer of the reminders has fired.
-    pub(crate) fn reminder_turn<'a>(&'a mut self, actor: &'a mut A) -> PooledFuture<'a, ()> {
+    pub(crate) fn reminder_turn<'a>(&'a mut self, actor: &'a mut Value<A>) -> PooledFuture<'a, ()> {
         self.begin_turn(actor, None, Cause::Reminder)
     }
 
     /// Returns the turn of a hook, of an actor with or without a store.
     pub(crate) fn hook_turn<'a>(
         &'a mut self,
-        actor: &'a mut A,
+        actor: &'a mut Value<A>,
         hook: Hook,
     ) -> PooledFuture<'a, ()> {
         if self.has_store() {
@@ -66,14 +73,17 @@ impl<A: Actor> Context<A> {
     /// brings back a state that was deleted.
     pub(crate) fn stopped_turn<'a>(
         &'a mut self,
-        actor: &'a mut A,
+        actor: &'a mut Value<A>,
         reason: &ExitReason,
     ) -> PooledFuture<'a, ()> {
+        if A::HAS_CREATE && self.any().was_never_created() {
+            return PooledFuture::new(std::future::ready(()));
+        }
         if self.any().may_save_at_end(reason) {
             self.start_writer();
         } else if let Some(durable) = self.durable() {
             let state = durable.state_before_turn().cloned();
-            if let Some(field) = A::SAVED_FIELD {
+            if let (Some(field), Ok(actor)) = (A::SAVED_FIELD, &mut *actor) {
                 // If this fails, the hook sees the field as the last method has left it.
                 drop((field.load)(actor, self.system(), state));
             }
@@ -84,7 +94,7 @@ impl<A: Actor> Context<A> {
 
     fn begin_turn<'a>(
         &'a mut self,
-        actor: &'a mut A,
+        actor: &'a mut Value<A>,
         envelope: Option<A::Envelope>,
         cause: Cause,
     ) -> PooledFuture<'a, ()> {
@@ -98,6 +108,13 @@ impl<A: Actor> Context<A> {
 }
 
 impl AnyContext<'_> {
+    /// Returns whether the actor's value, if it has one, is left over from an undone creation.
+    fn was_never_created(&mut self) -> bool {
+        self.durable().is_some_and(|it| {
+            it.is_absent() && !matches!(it.autosave().origin, FieldOrigin::Forgotten)
+        })
+    }
+
     fn may_save_at_end(&mut self, reason: &ExitReason) -> bool {
         let is_orderly = reason.is_expected() || ActorMutation::SavesAfterFailure.is_planted();
         // With an open receipt, the state may contain the changes of a request whose idempotency
@@ -135,8 +152,12 @@ pub fn note_shared_hook<A: Actor>(cx: &mut Context<A>) {
 async fn run(actor: &mut dyn AnyActor, cause: Cause) {
     let is_mut = actor.kind().is_mut;
     match cause {
-        Cause::Message(None) => in_gate(actor, is_mut, |it| PooledFuture::new(plain(it))).await,
-        Cause::Message(Some(call)) => {
+        Cause::Call | Cause::Cast => {
+            let has_forgotten = actor.cx().durable().is_some_and(|it| it.has_forgotten);
+            let is_request = matches!(cause, Cause::Call) || !has_forgotten;
+            in_gate(actor, is_mut, |it| PooledFuture::new(plain(it, is_request))).await;
+        }
+        Cause::Attempt(call) => {
             in_gate(actor, is_mut, |it| PooledFuture::new(once::serve(it, call))).await;
         }
         Cause::Reminder => {
@@ -165,15 +186,21 @@ pub(in crate::durable) async fn in_gate(
     }
 }
 
-/// Runs the method of the actor's message, and then stages its changes or undoes them.
-pub(in crate::durable) async fn run_message(actor: &mut dyn AnyActor) {
-    let delivery = actor.cx().turn().map(|it| it.facts.delivery);
-    let is_request = matches!(
-        delivery,
-        Some(DeliveryKind::Call | DeliveryKind::Cast | DeliveryKind::Once)
-    );
+/// Runs the method of the actor's message, and then stages its changes or undoes them. See
+/// [`OpenTurn::is_request`].
+pub(in crate::durable) async fn run_message(actor: &mut dyn AnyActor, is_request: bool) {
     let is_mut = actor.kind().is_mut;
     open_turn(actor, is_mut, is_request);
+    if actor.cx().is_absent() {
+        match actor.create().await {
+            // The turn can only now learn the address of the field.
+            Ok(()) => open_turn(actor, is_mut, is_request),
+            Err(reason) => {
+                actor.stop_with(reason.clone());
+                actor.skip(Failure::Lost(CallError::Exited(reason)));
+            }
+        }
+    }
     if let Some(handler) = actor.begin() {
         handler.0.await;
     }
@@ -192,16 +219,17 @@ fn open_turn(actor: &mut dyn AnyActor, is_mut: bool, is_request: bool) {
     }
 }
 
-async fn plain(actor: &mut dyn AnyActor) {
-    run_message(actor).await;
+async fn plain(actor: &mut dyn AnyActor, is_request: bool) {
+    run_message(actor, is_request).await;
     // The error can be ignored here, because the gate reports a failed write to the callers.
     drop(actor.cx().write_turn().await);
 }
 
 async fn serve_hook(actor: &mut dyn AnyActor, hook: Hook) {
-    // The state was deleted. Skip the hook, because it belongs to that state, like the actor's
-    // monitors and tasks.
-    if actor.cx().autosave().is_some_and(|it| it.is_stale) || !actor.cx().await_empty_gate().await {
+    // Skip the hook if the state was deleted, because the hook belongs to that state, like the
+    // actor's monitors and tasks.
+    let is_deleted = actor.cx().autosave().is_some_and(|it| it.is_stale) || actor.cx().is_absent();
+    if is_deleted || !actor.cx().await_empty_gate().await {
         return;
     }
     let is_last = matches!(hook, Hook::Stopped(_));

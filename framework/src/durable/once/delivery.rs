@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::Attempt;
-use super::return_address::ReturnAddress;
+use super::return_address::{ReplyKind, ReturnAddress};
 use crate::actor::cell::envelope::Item;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::request::converted::Converter;
@@ -23,8 +23,9 @@ use crate::durable::turn::{DeliveryKind, LastWrite, TurnAnswer};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
-use crate::message::schema::{OwnMethod, Schema};
+use crate::message::schema::OwnMethod;
 use crate::message::{Body, Message, decode_reply, encode};
+use crate::mutations::ActorMutation;
 use crate::runtime::lock::Mutex;
 use crate::storage::{
     AttemptAnswer, DurableAttempt, IDEMPOTENCY_KEY_BYTES_MAX, ItemBatch, ReceivedAttempt,
@@ -42,6 +43,8 @@ pub(crate) struct OnceDelivery {
     route: Mutex<ReplyRoute>,
     /// Set for a durable call.
     return_address: Option<Box<ReturnAddress>>,
+    /// Whether this is the reply to a durable call.
+    is_reply: bool,
 }
 
 struct ReplyRoute {
@@ -95,10 +98,10 @@ impl OnceDelivery {
         Arc::new(Self::of(attempt, converter, caller))
     }
 
-    /// Begins the delivery of a durable message, whose method has this type of reply.
+    /// Begins the delivery of a durable message, whose method has this kind of reply.
     pub(crate) fn durable(
         attempt: DurableAttempt,
-        (message, reply): (&SavedMessage, Option<&'static Schema>),
+        (message, reply): (&SavedMessage, Option<ReplyKind>),
         caller: RemotePort,
     ) -> Arc<Self> {
         let reply = reply.filter(|_| !attempt.is_release);
@@ -117,6 +120,7 @@ impl OnceDelivery {
         };
         Arc::new(Self {
             return_address: address.map(Box::new),
+            is_reply: message.attachment.is_some() && message.callback().is_none(),
             ..Self::of(attempt, None, caller)
         })
     }
@@ -125,6 +129,7 @@ impl OnceDelivery {
         Self {
             attempt,
             return_address: None,
+            is_reply: false,
             node: caller.node().cloned(),
             route: Mutex::new(ReplyRoute {
                 caller,
@@ -166,6 +171,19 @@ impl OnceDelivery {
     /// Returns whether this is a durable message, whose sender takes no reply.
     fn is_durable(&self) -> bool {
         self.delivery() == DeliveryKind::Durable
+    }
+
+    fn is_release(&self) -> bool {
+        matches!(&self.attempt, ReceivedAttempt::Durable(it) if it.is_release)
+    }
+
+    /// Returns whether an absent actor counts this message as handled, without running its method.
+    /// A durable call gets "not found" as its reply. A reply is dropped, because it belongs to a
+    /// state that was deleted. All other messages are refused (G18).
+    fn ends_if_absent(&self) -> bool {
+        self.is_reply
+            || (self.return_address.as_ref()).is_some_and(|it| it.can_say_not_found())
+            || (self.is_durable() && ActorMutation::DropsForAbsent.is_planted())
     }
 
     /// Stops keeping the reply back. Sends `answer` if there is one, and otherwise the method's
@@ -280,14 +298,23 @@ pub(in crate::durable) async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDe
         // Answer before the envelope is dropped, because its port would then answer `NoReply`.
         return call.release(actor, Some(answer));
     }
+    let is_not_found = !call.is_release() && actor.is_not_found();
+    if is_not_found && !call.ends_if_absent() {
+        drop_attempt(&mut actor.cx());
+        return actor.skip(Failure::Refused(Refusal::NotFound));
+    }
     let cx = &mut actor.cx();
     let id = call.attempt.id(cx.header());
     let earlier = cx.system().repetitions().begin(id);
     if let Some(turn) = cx.turn() {
         turn.begin(call.delivery(), earlier);
     }
-    if !matches!(&call.attempt, ReceivedAttempt::Durable(it) if it.is_release) {
-        let has_sent = outputs::has_sent(run_message(actor)).await;
+    if is_not_found {
+        if let Some(address) = &call.return_address {
+            address.say_not_found(cx);
+        }
+    } else if !call.is_release() {
+        let has_sent = outputs::has_sent(run_message(actor, !call.is_durable())).await;
         if let Some(turn) = actor.cx().turn().filter(|_| !call.is_durable()) {
             turn.facts.may_be_retried = turn.asks_for_retry && !has_sent;
         }
@@ -323,6 +350,14 @@ async fn begin(cx: &mut AnyContext<'_>, call: &OnceDelivery) -> Result<(), Attem
         address.begin(cx);
     }
     Ok(())
+}
+
+/// Takes [`begin`] back, so that no later write has the receipt of the attempt.
+fn drop_attempt(cx: &mut AnyContext<'_>) {
+    if let Some(durable) = cx.durable() {
+        durable.receipts().close();
+        durable.autosave().call = None;
+    }
 }
 
 /// Carries out the verdict, the decision on what to save and answer after a method has returned. If

@@ -113,6 +113,10 @@ pub(super) fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
     let lacks_room = error == CallError::TooManyKeys;
     let why = match error {
         CallError::NotSaved(SaveError::Failed(why)) => why,
+        CallError::NotFound => {
+            "its receiver does not exist; call one of its `#[create]` methods, or drop the message"
+                .to_owned()
+        }
         CallError::TooOld => {
             "it was too long under way, or the clocks of its sender and its receiver differ"
                 .to_owned()

@@ -4,9 +4,12 @@
 use std::sync::Arc;
 
 use crate::actor::context::AnyContext;
+use crate::actor::request::node_link::archived;
 use crate::durable::autosave::CallReply;
 use crate::durable::callbacks::ARGUMENT_BYTES_MAX;
+use crate::durable::creation::{NotFound, NotFoundReply};
 use crate::header::ref_name::RefName;
+use crate::message::form::Form;
 use crate::message::schema::{OwnSchema, Schema};
 use crate::message::{Body, EncodeError};
 use crate::storage::{
@@ -14,25 +17,29 @@ use crate::storage::{
     UnsentMessage,
 };
 
+/// The schema of a method's reply, and the reply that says "not found" if the method has one.
+pub(crate) type ReplyKind = (&'static Schema, Option<NotFoundReply>);
+
 /// The destination of the reply to one attempt of a durable call, and that reply once it is known.
 pub(super) struct ReturnAddress {
     to: RefName,
     callback: Callback,
     is_undecoded: bool,
     schema: &'static OwnSchema,
+    not_found: Option<NotFoundReply>,
     reply: Arc<CallReply>,
 }
 
 impl ReturnAddress {
     /// Returns the return address of a message, or `None` if the message is no durable call.
-    /// `reply` is the schema of its method's reply.
-    pub(super) fn of(message: &SavedMessage, reply: &'static Schema) -> Option<Self> {
+    pub(super) fn of(message: &SavedMessage, (schema, not_found): ReplyKind) -> Option<Self> {
         let callback = message.callback()?.clone();
         Some(Self {
             to: callback.actor.clone()?,
             callback,
             is_undecoded: message.attachment.as_ref()?.is_undecoded,
-            schema: reply.own(),
+            schema: schema.own(),
+            not_found,
             reply: Arc::default(),
         })
     }
@@ -63,6 +70,18 @@ impl ReturnAddress {
                 let deed = format!("has a reply that cannot be encoded ({error})");
                 self.reply.refuse(&deed);
             }
+        }
+    }
+
+    pub(super) fn can_say_not_found(&self) -> bool {
+        self.not_found.is_some()
+    }
+
+    /// Ends the turn as if its method had returned the error [`NotFound`].
+    pub(super) fn say_not_found(&self, cx: &mut AnyContext<'_>) {
+        if let Some((encode, turn)) = self.not_found.zip(cx.turn()) {
+            self.take_reply(Form::Saved.scope(|| archived(encode)).map(Body::from_buf));
+            turn.note_error(NotFound.to_string());
         }
     }
 

@@ -30,6 +30,7 @@ use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{Method, Request, stored_name};
 use crate::actor::system::System;
+use crate::durable::NotFound;
 use crate::durable::any_actor::AnyActor;
 use crate::durable::autosave::{in_gate, run_message};
 use crate::durable::turn::{DeliveryKind, LastWrite};
@@ -277,11 +278,17 @@ async fn handle(actor: &mut dyn AnyActor, message: &SavedMessage) -> bool {
         }
         return false;
     }
+    if actor.is_not_found() {
+        if let Some(turn) = actor.cx().turn() {
+            turn.note_error(NotFound.to_string());
+        }
+        return true;
+    }
     let span = message.span(actor.cx().header().type_name());
     let is_mut = actor.kind().is_mut;
     let turn = in_gate(actor, is_mut, |actor| {
         PooledFuture::new(async move {
-            run_message(actor).await;
+            run_message(actor, false).await;
             drop(actor.cx().write_turn().await);
         })
     });

@@ -38,6 +38,8 @@ pub mod refusal {
     pub const SUPERSEDED: u32 = 9;
     /// The sender may not send this message. The refusal of a call has the reason in its text.
     pub const DENIED: u32 = 10;
+    /// The actor has no saved state, and the method does not create one.
+    pub const NOT_FOUND: u32 = 11;
     /// The actor handled the call and dropped its reply port.
     pub const NO_REPLY: u32 = 20;
     /// The actor ended before it answered. The value is a code of [`super::exit`].

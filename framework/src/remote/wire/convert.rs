@@ -54,6 +54,7 @@ pub(crate) fn failure(refused: &Refused) -> Failure {
         refusal::EXPIRED => not_handled(Refusal::Expired),
         refusal::SUPERSEDED => not_handled(Refusal::Superseded),
         refusal::DENIED => not_handled(Refusal::Denied(refused.outcome.detail.as_str().into())),
+        refusal::NOT_FOUND => not_handled(Refusal::NotFound),
         refusal::NO_REPLY => Failure::Lost(CallError::NoReply),
         refusal::EXITED => Failure::Lost(CallError::Exited(exited())),
         refusal::REPLY_OVERLOADED => Failure::Lost(CallError::Overloaded),
@@ -84,6 +85,7 @@ pub(crate) fn describe(refused: &Refused) -> String {
             Refusal::Expired => "its deadline passed".to_owned(),
             Refusal::Busy => "the node is overloaded".to_owned(),
             Refusal::Denied(_) => "the credential of its sender does not allow it".to_owned(),
+            Refusal::NotFound => "the actor was not created".to_owned(),
             Refusal::Full => "the actor's mailbox is full".to_owned(),
             Refusal::UnknownMessage => {
                 "the actor has no such message: its node runs another version".to_owned()
@@ -154,6 +156,7 @@ fn refusal_code(refusal: &Refusal) -> (u32, u64, String) {
         Refusal::Busy => return (refusal::FULL, BUSY, String::new()),
         Refusal::Denied(why) => return (refusal::DENIED, 0, why.to_string()),
         Refusal::Gone => refusal::GONE,
+        Refusal::NotFound => refusal::NOT_FOUND,
         Refusal::Exited(reason) => return exit_code(refusal::DRAINED, reason),
         Refusal::LeaseExpired => refusal::LEASE_EXPIRED,
         Refusal::Expired => refusal::EXPIRED,
@@ -205,6 +208,7 @@ mod tests {
             Failure::Refused(Refusal::Busy),
             Failure::Refused(Refusal::Denied("no".into())),
             Failure::Refused(Refusal::Gone),
+            Failure::Refused(Refusal::NotFound),
             Failure::Refused(Refusal::LeaseExpired),
             Failure::Refused(Refusal::Expired),
             Failure::Refused(Refusal::Superseded),

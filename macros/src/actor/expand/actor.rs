@@ -9,7 +9,7 @@ use super::super::early_exit;
 use super::super::model::{Actor, Hook, Message, ParamKind};
 use super::checks::context_argument;
 use super::generics::{applied, declared, envelope_type, marker_arm};
-use super::{cfgs, envelope_ident, method, tuple, values, variant_with, where_send};
+use super::{cfgs, envelope_ident, method, start, tuple, values, variant_with, where_send};
 use crate::attr::duration_tokens;
 use crate::types;
 
@@ -43,7 +43,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
     let (kinds, renamed) = (kinds(actor), renamed(actor));
     let error_formats = error_formats(actor);
-    let state = super::start::state_constant(actor);
+    let (state, absence) = (start::state_constant(actor), start::absence(actor));
     let where_send = where_send(actor);
     let (generics, _) = declared(actor);
     let addressable = (!actor.options.local)
@@ -61,6 +61,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             const SAYS_PERMANENT: bool = #policy::SAYS_PERMANENT;
             const METHODS: &'static [&'static str] = &[#(#names),*];
             #state
+            #absence
             #error_formats
             #renamed
             #kinds
@@ -171,7 +172,7 @@ fn kinds(actor: &Actor) -> TokenStream {
     let envelope = envelope_ident(actor);
     let (envelope_type, marker) = (envelope_type(actor), marker_arm(actor));
     let arms = actor.messages.iter().map(|message| {
-        let (cfgs, variant, kind) = (cfgs(message), &message.variant, kind(message));
+        let (cfgs, variant, kind) = (cfgs(message), &message.variant, kind(actor, message));
         quote!(#cfgs #envelope::#variant { .. } => #kind,)
     });
     quote! {
@@ -183,9 +184,10 @@ fn kinds(actor: &Actor) -> TokenStream {
 }
 
 /// Generates the `MethodKind` of a method.
-pub(super) fn kind(message: &Message) -> TokenStream {
+pub(super) fn kind(actor: &Actor, message: &Message) -> TokenStream {
     let (is_mut, may_stage) = (message.is_mut(), message.may_stage());
-    quote!(::quorate::__private::MethodKind { is_mut: #is_mut, may_stage: #may_stage })
+    let needs_state = actor.needs_state(message);
+    quote!(::quorate::__private::MethodKind { is_mut: #is_mut, may_stage: #may_stage, needs_state: #needs_state })
 }
 
 pub(super) fn is_async(message: &Message) -> bool {

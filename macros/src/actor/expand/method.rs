@@ -110,7 +110,8 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
         )
     };
     let (where_send, reply_type) = (where_send(actor), type_at("Reply", reply, reply));
-    let (inline_call, kind) = (inline_call(actor, message), kind(message));
+    let (inline_call, kind) = (inline_call(actor, message), kind(actor, message));
+    let not_found = not_found(actor, message);
     quote! {
         #definition
 
@@ -122,6 +123,7 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
             const INDEX: usize = #index;
             const KIND: ::quorate::__private::MethodKind = #kind;
             const WIRE: ::core::option::Option<::quorate::__private::MethodWire<Self>> = #wire;
+            #not_found
             #inline_call
 
             fn into_envelope(self, __port: ::quorate::ReplyPort<#reply>) -> #envelope_type {
@@ -140,6 +142,19 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
 
         #travels
     }
+}
+
+/// Generates the constant with the reply that says "not found", if a durable call may need it.
+fn not_found(actor: &Actor, message: &Message) -> Option<TokenStream> {
+    let reply = message.reply();
+    (actor.needs_state(message) && !actor.options.local).then(|| {
+        quote! {
+            const NOT_FOUND: ::core::option::Option<::quorate::__private::NotFoundReply> = {
+                use ::quorate::__private::LacksNotFound as _;
+                <::quorate::__private::NotFoundProbe<Self, #reply>>::REPLY
+            };
+        }
+    })
 }
 
 /// Generates the function that runs the method on the caller's thread. Generates nothing for an
@@ -264,6 +279,7 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
                 <<#method as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SCHEMAS,
             )),
             reply: <#method as ::quorate::__private::HasReply>::SCHEMA,
+            not_found: <#method as ::quorate::__private::Method>::NOT_FOUND,
             older: &[#(#older),*],
         }
     }

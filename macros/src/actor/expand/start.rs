@@ -139,3 +139,18 @@ pub(super) fn state_constant(actor: &Actor) -> TokenStream {
     let field = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::__private::ActorPolicy>::FIELD_WITH_SAVED);
     quote!(const SAVED_FIELD: ::core::option::Option<::quorate::__private::SavedField<Self>> = #field;)
 }
+
+/// Generates the items of `Actor` that say whether it has `#[create]` methods.
+pub(super) fn absence(actor: &Actor) -> TokenStream {
+    let Some(mark) = actor.create_mark() else {
+        return quote!(
+            type Absence = ::core::convert::Infallible;
+        );
+    };
+    let ty = &actor.ty;
+    let check = quote_spanned!(mark.span()=> ::quorate::__private::expect_autosaved::<#ty>());
+    quote! {
+        type Absence = ();
+        const ABSENCE: ::core::option::Option<()> = ::core::option::Option::Some(#check);
+    }
+}

@@ -14,7 +14,7 @@ use super::hooks::Next;
 use super::timers::{Due, Timers};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::cell::state::TimeSlice;
+use crate::actor::cell::state::{TimeSlice, present};
 use crate::actor::cell::{self, Inbox};
 use crate::actor::context::{AfterSave, Context as ActorContext};
 use crate::actor::request::Refusal;
@@ -153,7 +153,9 @@ impl<A: Actor> Runner<'_, A> {
             Some(Item::Down(_) | Item::Exit(_) | Item::End(_)) => None,
             None => return Err(Leave::Wait),
         };
-        let is_message = method.is_some();
+        // An absent actor waits as for a hook, because the write that has deleted its state may
+        // fail.
+        let is_message = method.is_some() && !(A::HAS_CREATE && cx.any().is_absent());
         if cx.pipeline().is_some_and(|it| !it.may_begin(is_message)) {
             metrics::waited_for_gate(A::NAME, method.unwrap_or(&metrics::HOOK));
             return Err(Leave::For(Next::Gate { is_message }));
@@ -197,6 +199,12 @@ impl<A: Actor> Runner<'_, A> {
             once::expect_attempts(&mut state.cx, attempt, inbox.iter());
             return Err(Leave::For(Next::Item(item)));
         }
+        if A::HAS_CREATE && A::kind(envelope).needs_state && state.cx.any().is_absent() {
+            cell::refuse(item.into_inner(), &Refusal::NotFound);
+            notes.message_span = None;
+            self.finish(None);
+            return Ok(());
+        }
         if state.cx.is_transaction(envelope) {
             return Err(Leave::For(Next::Item(item)));
         }
@@ -213,7 +221,7 @@ impl<A: Actor> Runner<'_, A> {
         if A::is_async(&envelope) {
             let handler = slice
                 .state
-                .begin_handler(|actor, cx| actor.handle(envelope, cx).0);
+                .begin_handler(|actor, cx| present(actor).handle(envelope, cx).0);
             if handler.poll(task).is_pending() {
                 notes.sample = cell.suspend_sample(sample);
                 cell.mailbox().release_capacity(inbox);
@@ -227,7 +235,7 @@ impl<A: Actor> Runner<'_, A> {
             }
             slice.state.end_handler();
         } else {
-            state.actor.handle_now(envelope, &mut state.cx);
+            present(&mut state.actor).handle_now(envelope, &mut state.cx);
         }
         cell.end_sample(sample);
         drop(in_message);

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::Exit;
 use super::runner::{CodeRunner, Runner};
-use crate::actor::Actor;
 use crate::actor::cell::state::{ActorState, TimeSlice, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::request::Refusal;
+use crate::actor::{Actor, Value};
 use crate::header::Header;
 use crate::header::exit::{ExitReason, log_failure};
 use crate::header::signals::Signal;
@@ -75,7 +75,7 @@ pub(super) async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, mut exit: Exit) -> E
 /// Returns the future of `#[stopped]`, if the hook may run. This function is not async, because
 /// code behind an `await` is compiled even if a constant condition rules it out.
 fn stopped_hook<'a, A: Actor>(
-    actor: &'a mut A,
+    actor: &'a mut Value<A>,
     cx: &'a mut Context<A>,
     exit: &'a Exit,
 ) -> Option<PooledFuture<'a, ()>> {

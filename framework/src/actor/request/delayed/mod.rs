@@ -188,6 +188,10 @@ fn plan<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Duration) -> Delayed
     let is_own = matches!(&to.to, To::Local(cell) if Some(cell.header.id) == current::id());
     let cast = DueCast {
         to: if is_own { to.pin() } else { to.clone() },
+        creations: sender
+            .as_ref()
+            .filter(|_| is_own)
+            .map(|it| it.header().creations()),
         sender,
         due,
         progress: Arc::clone(&progress),
@@ -214,6 +218,8 @@ fn plan<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Duration) -> Delayed
 /// A delayed cast without its message.
 struct DueCast<A: Actor> {
     to: RawRef<A>,
+    /// For a cast of an actor to itself, the number of its creations when it planned the cast.
+    creations: Option<u32>,
     sender: Option<Current>,
     due: Instant,
     progress: Arc<Progress>,
@@ -225,6 +231,12 @@ impl<A: Actor> DueCast<A> {
         let Some(sender) = &self.sender else {
             return self.send(method).await.map_err(Loss::Refused);
         };
+        if self
+            .creations
+            .is_some_and(|it| it != sender.header().creations())
+        {
+            return Err(Loss::SenderEnded);
+        }
         let sending = async {
             match self.send(method).await {
                 Err(_) if current::ending().is_some() => Err(Loss::SenderEnded),

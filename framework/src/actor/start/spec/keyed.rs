@@ -15,7 +15,7 @@ impl<A: Actor> ChildSpec<A> {
     /// nothing.
     pub fn forget_after(mut self, lifetime: Duration) -> Self {
         self.custom().lifetime = Some(lifetime);
-        self.start = self.start.followed_by(move |cx| {
+        self.start = self.start.followed_by(move |cx, _| {
             if let Some(durable) = cx.durable() {
                 durable.set_lifetime(lifetime);
             }
