@@ -7,6 +7,7 @@
 //! - `bank`: the same for tables and durable sends.
 //! - `backups`: the same for backups, archives and restores.
 //! - `handlers`: the same for methods that fail in each possible way.
+//! - `creation`: the same for keys that exist only after a `#[create]` method.
 //! - `effects`: the same for work outside of the cluster, and its answers.
 //! - `workflows`: the same for workflows and durable calls.
 //! - `indexes`: the same for the rows that follow the states of keyed actors.
@@ -36,6 +37,7 @@ mod bank;
 mod clocks;
 #[cfg(feature = "slow")]
 mod couriers;
+mod creation;
 mod dependents;
 mod disks;
 mod effects;

@@ -6,10 +6,12 @@
 //! - `combinations`: each script once, without other faults.
 //! - `sweep`: random scripts in a cluster under all faults, and planted faults that it must find.
 //! - `stuck`, `ends`: directed scenarios for messages that keep failing, and for ends of actors.
+//! - `other_keys`: directed scenarios for requests that delete or start another actor.
 
 mod combinations;
 mod ends;
 mod model;
+mod other_keys;
 mod player;
 mod store;
 mod stuck;

@@ -99,7 +99,10 @@ fn finds_an_undo_that_keeps_staged_changes() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_an_awaited_entry_that_is_written_alone() {
-    finds(ActorMutation::WritesAwaited, "in part | is lost");
+    finds(
+        ActorMutation::WritesAwaited,
+        "in part | is lost | changed another actor",
+    );
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //!
 //! - `program`: the actors and the routes.
 //! - `requests`, `events`, `workflows`: the answers of the gateway; `faults` disturbs them.
+//! - `missing_keys`: the answers for a key that was not created.
 //! - `document`: the OpenAPI document, and the mistakes in a list of routes.
 //! - `commands`: `quorate methods` and `quorate call`.
 //! - `clusters`: both kinds of calls in clusters that are distant, full, confined or changing.
@@ -13,6 +14,7 @@ mod document;
 mod events;
 #[cfg(feature = "slow")]
 mod faults;
+mod missing_keys;
 pub(crate) mod program;
 mod requests;
 mod workflows;
