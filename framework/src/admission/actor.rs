@@ -17,7 +17,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use super::backlog::Backlog;
-use super::queue::{AdmissionQueue, Priority};
+use super::queue::{AdmissionQueue, Priority, SlotKind, StoreSlot};
 use crate::runtime::inline::HandlerTime;
 use crate::runtime::lock::Mutex;
 use crate::runtime::scheduler::{Runnable, Schedulable};
@@ -173,6 +173,11 @@ impl ActorAdmission {
     pub(crate) fn messages(&self) -> u64 {
         let (waiting, begun) = self.state.lock().last_slice;
         begun + u64::from(waiting)
+    }
+
+    /// Counts a save of the actor that has not reached its store yet (A5).
+    pub(crate) fn expect_save(&self) -> StoreSlot {
+        self.queue.store_slot(SlotKind::Save)
     }
 
     /// Notes a call whose deadline has passed in the mailbox.

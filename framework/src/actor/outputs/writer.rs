@@ -123,7 +123,13 @@ impl Pipeline {
             self.work.notify_one();
         } else if !self.gate.lock().is_empty() {
             let own = Arc::clone(writing);
-            let work = async move { own.current.scope_beside(own.run()).await };
+            // The store counts a save only once the task runs. Until then, a whole queue of other
+            // actors could begin their turns, and flood the store.
+            let slot = writing.header.admission().map(|it| it.expect_save());
+            let work = async move {
+                drop(slot);
+                own.current.scope_beside(own.run()).await;
+            };
             let work = erased(work.instrument(writing.span.clone()));
             *running = Some(writing.runtime.spawn(work));
         }

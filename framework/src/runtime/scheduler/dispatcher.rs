@@ -18,6 +18,9 @@ const ALONE: Duration = Duration::from_micros(50);
 /// A dispatcher yields to other tasks after this time. It does not yield sooner, because tokio
 /// wakes another worker whenever a task yields.
 const POLL_MAX: Duration = Duration::from_micros(500);
+/// The most yields that follow one slow piece of deferred work. Tokio runs about 60 other tasks for
+/// each yield.
+const YIELDS_MAX: u32 = 16;
 /// The number of time slices between two checks of the clock and of the common queue.
 const SLICES_A_LOOK: u32 = 16;
 
@@ -85,6 +88,11 @@ impl Scheduler {
                 runnable.run();
                 slices += 1;
             } else if self.deferred.has_work() {
+                if let Some(owed) = local.yields_owed.get().checked_sub(1) {
+                    local.yields_owed.set(owed);
+                    let _ = pin!(yield_now()).poll(cx);
+                    break;
+                }
                 self.run_deferred(local, 1);
                 // Deferred work may be slow, so the clock is checked after each piece of it.
                 slices = 0;
@@ -123,7 +131,9 @@ impl Scheduler {
     }
 
     /// Runs up to `slices` time slices of deferred work. Afterwards, queued actors have priority
-    /// for as long as that took.
+    /// for as long as that took, and tokio's other tasks get one round for each `POLL_MAX` of it.
+    /// Those tasks load and save for the work that has begun, and would otherwise fall ever further
+    /// behind slow handlers, in a queue that admission cannot see.
     #[cold]
     fn run_deferred(&self, local: &LocalQueue, slices: u32) {
         let (start, mut took) = (Instant::now(), Duration::ZERO);
@@ -135,5 +145,9 @@ impl Scheduler {
             }
         }
         local.defers_until.set(start + 2 * took);
+        let rounds = took.div_duration_f32(POLL_MAX) as u32;
+        local
+            .yields_owed
+            .set(rounds.saturating_sub(1).min(YIELDS_MAX));
     }
 }

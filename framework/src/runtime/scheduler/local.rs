@@ -27,6 +27,9 @@ pub(super) struct LocalQueue {
     poll_start: Cell<(Instant, u64)>,
     /// The time until which queued actors have priority over deferred work.
     pub(super) defers_until: Cell<Instant>,
+    /// The number of times that the dispatcher yields to tokio's other tasks before it takes more
+    /// deferred work.
+    pub(super) yields_owed: Cell<u32>,
     /// A copy of the scheduler's list of queues, and the version of that list.
     all: RefCell<(usize, Arc<[Queue]>)>,
 }
@@ -59,6 +62,7 @@ impl LocalQueue {
                     is_running: Cell::new(false),
                     poll_start: Cell::new((Instant::now(), 0)),
                     defers_until: Cell::new(Instant::now()),
+                    yields_owed: Cell::new(0),
                     all: RefCell::new((0, [].into())),
                 });
                 own.push(Rc::clone(&local));
