@@ -19,6 +19,7 @@ use crate::actor::outputs;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::names::{Name, Names};
 use crate::actor::refs::raw_ref::RawRef;
+use crate::actor::refs::unsent_casts::UnsentCasts;
 use crate::actor::start::child::{Child, RootSupervisor};
 use crate::actor::start::spec::{Built, Spec};
 use crate::actor::start::start_error::StartError;
@@ -72,6 +73,7 @@ struct Inner {
     courier_pauses: CourierPauses,
     effects: EffectRunners,
     repetitions: Repetitions,
+    unsent_casts: UnsentCasts,
     /// The `Topics`, a type that only `subscription` knows.
     topics: OnceLock<Box<dyn Any + Send + Sync>>,
     used_tables: Arc<UsedTables>,
@@ -105,6 +107,7 @@ impl System {
             courier_pauses: CourierPauses::default(),
             effects: EffectRunners::default(),
             repetitions: Repetitions::default(),
+            unsent_casts: UnsentCasts::default(),
             topics: OnceLock::new(),
             used_tables: Arc::default(),
             owner: OnceLock::new(),
@@ -248,6 +251,10 @@ impl System {
 
     pub(crate) fn repetitions(&self) -> &Repetitions {
         &self.0.repetitions
+    }
+
+    pub(crate) fn unsent_casts(&self) -> &UnsentCasts {
+        &self.0.unsent_casts
     }
 
     pub(crate) fn used_tables(&self) -> &Arc<UsedTables> {

@@ -100,6 +100,23 @@ fn bookkeeping_does_not_start_a_key_that_was_forgotten() {
 }
 
 #[test]
+fn a_node_that_leaves_first_sends_the_casts_that_wait_for_their_actors() {
+    Simulation::new().replays(0).run(async || {
+        let program = |it: ClusterBuilder| it.keyed(METERS, |_| Meter::spec());
+        let cluster = TestCluster::start(&[("east", 3)], program).await?;
+        cluster.settle().await?;
+        let node = cluster.node("east", 1);
+        for key in 0..200 {
+            node.keyed(METERS).get(&key.to_string()).add().cast()?;
+        }
+        node.leave().await?;
+        seconds(1).await;
+        assert_eq!(ADDED.get(), 200);
+        Outcome::Ok(())
+    });
+}
+
+#[test]
 fn a_caller_at_a_port_prevents_the_idle_end_until_its_deadline() {
     run(async |_, meters| {
         assert_eq!(meters.get("ann").wait().await, Err(CallError::Timeout));

@@ -22,6 +22,7 @@ use tracing::Span;
 
 use super::raw_ref::{RawRef, To};
 use super::redirect::RedirectTarget;
+use super::unsent_casts::HeldCastGuard;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
 use crate::actor::cell::{ActorCell, refuse};
@@ -143,6 +144,7 @@ struct HeldCast<A: Actor> {
     span: Span,
     held_at: Instant,
     _room: OwnedSemaphorePermit,
+    _unsent: HeldCastGuard,
 }
 
 /// The monitor of an actor on another node. The drop removes the monitor.
@@ -223,6 +225,7 @@ impl<A: Actor> HeldCasts<A> {
             span: Span::current(),
             held_at: Instant::now(),
             _room: room,
+            _unsent: self.limits.system.unsent_casts().add(),
         };
         self.hold(target, queue, Held::Cast(cast));
         Ok(())

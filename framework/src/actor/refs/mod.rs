@@ -6,6 +6,7 @@
 //! recipient    one method of an actor, without the actor's type
 //! redirect     refs that follow an actor which moves
 //! held_casts   the casts that wait while such a ref has no target
+//! unsent_casts the wait of a leaving node for all such casts
 //! names        names that are unique in a system
 //! ```
 
@@ -15,3 +16,4 @@ pub(crate) mod names;
 pub(crate) mod raw_ref;
 pub(crate) mod recipient;
 pub(crate) mod redirect;
+pub(crate) mod unsent_casts;

@@ -19,8 +19,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
-use quorate::host::Addressable;
+use quorate::host::{Addressable, held_casts_sent};
 use quorate::message::Storable;
 use quorate::remote::LookupError;
 use quorate::{Actor, ActorRef, Name, NodeId, System};
@@ -41,6 +42,12 @@ use super::guard::remove_will;
 use super::in_cluster::NodeNames;
 use super::lookup::lookup;
 use super::runtime::{Admin, Joined, NodeRuntime};
+
+/// The longest wait of a leaving node for the casts that wait for their actors, while its own
+/// actors still run.
+const HELD_CASTS_WAIT: Duration = Duration::from_secs(4);
+/// The same for the casts of its stopping actors. It is short, because no other node may be left.
+const LAST_CASTS_WAIT: Duration = Duration::from_secs(1);
 
 /// Stops the actors of all singletons when the cluster is dropped, because their leases are no
 /// longer renewed.
@@ -330,7 +337,9 @@ impl Cluster {
     pub async fn leave(mut self) -> Result<(), quorate::Error> {
         self.begin_to_stop();
         self.exchange.stop();
+        self.send_held_casts(HELD_CASTS_WAIT).await;
         self.hand_over(true).await;
+        self.send_held_casts(LAST_CASTS_WAIT).await;
         if let Some(journal) = &self.node.journal {
             journal.hand_in().await;
         }
@@ -339,6 +348,17 @@ impl Cluster {
         let stopped = self.node.stop().await;
         self.admin.tasks.shutdown().await;
         stopped
+    }
+
+    /// Waits for the casts that this node has accepted, and whose actors it still looks for.
+    async fn send_held_casts(&self, limit: Duration) {
+        let sent = tokio::time::timeout(limit, held_casts_sent(&self.node.app)).await;
+        if sent.is_err() {
+            tracing::warn!(
+                target: "quorate::dead_letter",
+                "this node leaves, and may lose casts whose actors it has not found yet"
+            );
+        }
     }
 
     /// Marks the node as not ready, and then completes each [`Stopping`](crate::serving::Stopping).
