@@ -85,6 +85,7 @@ pub use self::work::{
 };
 pub use crate::actor::refs::held_casts::CastLimits;
 pub use crate::actor::refs::redirect::EarlyRedirector;
+pub use crate::actor::refs::unsent_casts::held_casts_sent;
 pub use crate::actor::start::watch::StartWatch;
 pub use crate::durable::field::read_state;
 pub use crate::durable::view::StateView;
@@ -116,7 +117,7 @@ pub use self::index_rows::{
 pub use crate::storage::StateIndexes;
 
 // Requests that change the record of another key.
-pub use crate::actor::outputs::may_be_undone;
+pub use crate::actor::outputs::admit_request;
 
 // Effects.
 pub use crate::durable::effects::{EffectFunction, MovingEffects};

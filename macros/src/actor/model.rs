@@ -126,8 +126,8 @@ impl Actor {
         self.messages.iter().find_map(Message::create_mark)
     }
 
-    /// Returns whether a method must be refused while the actor has no saved state.
-    pub(crate) fn needs_state(&self, message: &Message) -> bool {
+    /// Returns whether a method lacks `#[create]` although another has it, under some `cfg`.
+    pub(crate) fn may_need_state(&self, message: &Message) -> bool {
         message.create_mark().is_none() && self.create_mark().is_some()
     }
 

@@ -40,6 +40,26 @@ impl Clerk {
         ])
     }
 
+    pub(super) fn plan_clean_up(&self, cx: &mut Context<Self>) {
+        cx.remind("clean", |me| me.clean_up(), Duration::ZERO)
+            .stage();
+    }
+
+    /// Fails at its first attempt, after it has deleted a key.
+    pub(super) async fn clean_up(&mut self, cx: &mut Context<Self>) -> Result<(), HandlerError> {
+        self.0 += 1;
+        cx.keyed(CLERKS).forget("bob").await?;
+        match cx.attempt() {
+            1 => Err(HandlerError::new(500, "it fails once")),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) async fn leave_and_save(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.forget().stage();
+        cx.save(&self.0).await
+    }
+
     pub(super) fn leave(&mut self, cx: &mut Context<Self>) {
         cx.me().count(0).after(Duration::from_secs(1));
         cx.me().count(0).cast().unwrap();
@@ -90,6 +110,30 @@ fn an_own_cast_that_changes_nothing_revives_no_forgotten_key() {
         seconds(3).await;
         assert_eq!(clerks.saved::<u32>("ann").await?, None);
         assert_eq!(clerks.saved::<u32>("bob").await?, Some(0));
+        Ok(())
+    });
+}
+
+#[test]
+fn a_reminder_may_forget_another_key_because_it_comes_again_until_it_is_saved() {
+    run(async |node| {
+        let clerks = node.keyed(CLERKS);
+        clerks.get("bob").count(5).await?;
+        clerks.get("ann").plan_clean_up().await?;
+        seconds(10).await;
+        assert_eq!(clerks.saved::<u32>("bob").await?, None);
+        assert_eq!(clerks.saved::<u32>("ann").await?, Some(1));
+        Ok(())
+    });
+}
+
+#[test]
+fn a_checkpoint_does_not_cancel_a_deletion_in_silence() {
+    run(async |node| {
+        let ann = node.keyed(CLERKS).get("ann");
+        ann.count(5).await?;
+        let refusal = ann.leave_and_save().await?.unwrap_err().to_string();
+        assert!(refusal.contains("a checkpoint after `forget`"), "{refusal}");
         Ok(())
     });
 }

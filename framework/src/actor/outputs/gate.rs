@@ -55,6 +55,8 @@ struct Collected<E> {
     /// Whether the turn may have changed the actor's field, and has made no checkpoint.
     borrows_field: bool,
     has_staged: bool,
+    /// Whether the turn's message comes again until the turn is saved.
+    is_repeated: bool,
 }
 
 /// The hash of a receiver's ref, equal for equal refs. A collision only makes the casts to two
@@ -162,6 +164,7 @@ impl<S, E> Gate<S, E> {
             outputs: Vec::new(),
             borrows_field,
             has_staged: false,
+            is_repeated: false,
         });
     }
 
@@ -222,9 +225,17 @@ impl<S, E> Gate<S, E> {
         }
     }
 
-    /// Returns whether the running turn may have changed its field since its last checkpoint.
-    pub(super) fn borrows_field(&self) -> bool {
-        self.collected.as_ref().is_some_and(|it| it.borrows_field)
+    /// Notes that the message of the running turn comes again until the turn is saved.
+    pub(super) fn note_repeated(&mut self) {
+        if let Some(collected) = &mut self.collected {
+            collected.is_repeated = true;
+        }
+    }
+
+    /// Decides whether the running turn may ask its cluster to change another key (G13).
+    pub(super) fn admit_request(&self, is_repeatable: bool) -> bool {
+        (self.collected.as_ref())
+            .is_none_or(|it| !it.borrows_field || (is_repeatable && it.is_repeated))
     }
 
     /// Decides whether the running turn may call an actor, and then queues the turn's casts to that

@@ -48,7 +48,7 @@ pub(crate) fn cast<M: Method>(to: &RawRef<M::Actor>, method: M) -> CastResult<M:
     count::note();
     match running() {
         Some(pipeline) => {
-            let is_change = changes_state::<M>();
+            let is_change = const { changes_state::<M>() };
             casts::hold(&pipeline, to, message_of(method), cast_now::<M>, is_change)
         }
         None => to.cast(method),
@@ -86,12 +86,30 @@ pub(crate) fn make_room() -> Option<Flushing> {
 #[inline]
 pub(crate) fn call<M: Method>(to: &RawRef<M::Actor>) -> Result<Option<Flushing>, Box<CallError>> {
     count::note();
-    let Some(pipeline) = running() else {
-        return Ok(None);
-    };
-    let callee = (<M::Actor as Actor>::NAME, M::NAME);
-    let admitted = pipeline.admit_call(CastTarget::of(to), changes_state::<M>(), callee);
-    admitted.map(Some).map_err(Box::new)
+    match running() {
+        Some(pipeline) => {
+            let callee = (<M::Actor as Actor>::NAME, M::NAME);
+            admit_call(
+                pipeline,
+                CastTarget::of(to),
+                const { changes_state::<M>() },
+                callee,
+            )
+        }
+        None => Ok(None),
+    }
+}
+
+fn admit_call(
+    pipeline: Arc<Pipeline>,
+    to: CastTarget,
+    is_change: bool,
+    callee: (&'static str, &'static str),
+) -> Result<Option<Flushing>, Box<CallError>> {
+    pipeline
+        .admit_call(to, is_change, callee)
+        .map(Some)
+        .map_err(Box::new)
 }
 
 /// As [`call`], for a call with an idempotency key, which is meant to outlast an undo.
@@ -103,11 +121,12 @@ pub(crate) fn once_call<A: Actor>(
     running().map(admit).transpose()
 }
 
-/// Returns whether the running turn may still be undone, and so must not change the saved data of
-/// another actor by a request to its cluster (G13).
-pub fn may_be_undone() -> bool {
-    running().is_some_and(|it| it.gate.lock().borrows_field())
-        && !ActorMutation::AllowsChangingCall.is_planted()
+/// Admits a request that changes the record of another key, unless an undo of the running turn
+/// would leave that change behind for good (G13). `is_repeatable` says that a second such request
+/// does no harm.
+pub fn admit_request(is_repeatable: bool) -> bool {
+    running().is_none_or(|it| it.gate.lock().admit_request(is_repeatable))
+        || ActorMutation::AllowsChangingCall.is_planted()
 }
 
 /// Admits a request to a supervisor, or the start of an actor, after the [`earlier_writes`].
@@ -140,10 +159,13 @@ pub(crate) fn child<F: FnOnce() + Send + 'static>(stopper: impl FnOnce() -> F) {
 #[inline]
 pub(crate) fn on_undo<F: FnOnce() + Send + 'static>(prepare: impl FnOnce() -> F) {
     if let Some(pipeline) = running() {
-        let undo = prepare();
-        let output = GatedOutput::Answer(Box::new(|saved| saved.unwrap_or_else(|_| undo())));
-        pipeline.withhold(output, HeldKind::Outcome);
+        hold_undo(&pipeline, Box::new(prepare()));
     }
+}
+
+fn hold_undo(pipeline: &Pipeline, undo: Box<dyn FnOnce() + Send>) {
+    let output = GatedOutput::Answer(Box::new(|saved| saved.unwrap_or_else(|_| undo())));
+    pipeline.withhold(output, HeldKind::Outcome);
 }
 
 /// Returns the permission that a new task or pipe of this actor must await before it begins.
@@ -174,7 +196,7 @@ pub(crate) fn forward<M: Method, C: Send + 'static>(
     let (target, to) = (CastTarget::of(to), to.clone());
     let kind = HeldKind::Cast {
         to: target,
-        is_change: changes_state::<M>(),
+        is_change: const { changes_state::<M>() },
     };
     let call = prepare(Permission::held(&pipeline, kind));
     let sending: Sending = Box::pin(async move { send(call, &to) });

@@ -98,6 +98,11 @@ impl Pipeline {
         self.gate.lock().note_staged();
     }
 
+    /// See [`Gate::note_repeated`].
+    pub(crate) fn note_repeated(&self) {
+        self.gate.lock().note_repeated();
+    }
+
     /// See [`Gate::note_shared`].
     pub(crate) fn note_shared(&self) {
         self.gate.lock().note_shared();

@@ -99,8 +99,9 @@ pub enum CallError {
     #[error(
         "`{actor}::{method}` was not called, because this turn may still be undone, while the call, \
          or a cast before it, would change that actor for good; send it durably with \
-         `cx.send(..).stage()`, or call it with `once`, or after `cx.save(&self.field).await`; if \
-         the method only reads, give it `&self`"
+         `cx.send(..).stage()`; if you need its reply here, call it with `once` and a key that no \
+         later request has, or after `cx.save(&self.field).await`; if the method only reads, give \
+         it `&self`"
     )]
     UnsavedTurn {
         /// The called actor's name between nodes.

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use crate::actor::outputs::{self, Pipeline, Release};
 use crate::actor::request::guard::GuardedPeer;
 use crate::actor::request::node_link::{Answer, RequestId};
-use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::request::{CallError, Failure};
 use crate::header::open_work::OpenWork;
 use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
@@ -267,10 +267,7 @@ impl<T> PortExt<T> {
         let Self {
             caller, answerer, ..
         } = self;
-        let answerer = answerer.as_ref().map(|it| &it.header);
-        // Usually the running actor is the answerer, and then its lease is checked only once.
-        let other = answerer.filter(|it| !current::is(it.id));
-        if !other.is_none_or(|answerer| answerer.may_act()) || !current::may_act() {
+        if !may_answer(answerer.as_ref()) {
             caller.fail(Failure::Lost(CallError::LeaseExpired));
             return;
         }
@@ -280,11 +277,24 @@ impl<T> PortExt<T> {
             Caller::Remote {
                 mut port, encode, ..
             } => {
-                let token = answerer.map_or(FencingToken::NONE, |answerer| answerer.token());
-                port.reply(token, &mut |buf| encode(&reply, buf));
+                port.reply(token_of(answerer.as_ref()), &mut |buf| encode(&reply, buf));
             }
         }
     }
+}
+
+/// Returns whether the actor that has handled a call, and the running actor, still have their
+/// leases.
+#[inline]
+fn may_answer(answerer: Option<&OpenWork>) -> bool {
+    // Usually the running actor is the answerer, and then its lease is checked only once.
+    let other = answerer.filter(|it| !current::is(it.header.id));
+    other.is_none_or(|it| it.header.may_act()) && current::may_act()
+}
+
+#[inline]
+fn token_of(answerer: Option<&OpenWork>) -> FencingToken {
+    answerer.map_or(FencingToken::NONE, |it| it.header.token())
 }
 
 impl<T: Send + 'static> PortExt<T> {

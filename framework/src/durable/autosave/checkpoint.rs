@@ -6,9 +6,8 @@ use super::Staged;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::durable::Saving;
-use crate::durable::field::Stateful;
+use crate::durable::field::{Stateful, encode_field};
 use crate::durable::saving::no_store;
-use crate::durable::turn::DeliveryKind;
 use crate::message::Storable;
 use crate::mutations::ActorMutation;
 use crate::storage::{Change, SaveError, StoredState};
@@ -47,7 +46,8 @@ impl<A: Actor> Context<A> {
     ///   method changes anything after it, the turn is undone and the message is kept.
     ///
     /// # Errors
-    /// If `state` is not the field, or a change cannot be saved, the turn is undone.
+    /// The turn is undone if `state` is not the field, if a change cannot be saved, or if the
+    /// checkpoint would bring back the state that the turn has [forgotten](Self::forget).
     ///
     /// If the write fails, the state may or may not be saved. Return the error to the caller.
     /// Before its next message, the actor is reinitialised by its `#[init]`, from the last saved
@@ -65,11 +65,36 @@ impl<A: Actor> Context<A> {
         let encoded = A::encode(state, saved)
             .map_err(|error| SaveError::Failed(format!("the state cannot be encoded: {error}")));
         let is_field = self.any().check_field(std::ptr::from_ref(state).addr());
-        Saving::new(self, Vec::new()).with(is_field.and(encoded).map(Change::State))
+        let change = self
+            .any()
+            .unless_forgotten(is_field.and(encoded), encode_default::<A, S>);
+        Saving::new(self, Vec::new()).with(change)
     }
 }
 
+fn encode_default<A: Stateful<S>, S: Storable>() -> Option<StoredState> {
+    encode_field::<A, S>(None, None)
+}
+
 impl AnyContext<'_> {
+    /// Refuses a checkpoint that would cancel the `forget` before it.
+    fn unless_forgotten(
+        &mut self,
+        state: Result<StoredState, SaveError>,
+        default: fn() -> Option<StoredState>,
+    ) -> Result<Change, SaveError> {
+        let (state, durable) = (state?, self.durable().ok_or_else(no_store)?);
+        let has_create = durable.autosave().has_create;
+        let is_old =
+            || durable.state_before_turn() == Some(&state) && default().as_ref() != Some(&state);
+        if durable.staged().forgets && (has_create || is_old()) {
+            let why = "a checkpoint after `forget` would save the deleted state again; remove \
+                       `cx.save`, and tell other actors by durable messages";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
+        Ok(Change::State(state))
+    }
+
     /// Refuses a checkpoint of a value that the field would replace afterwards.
     fn check_field(&mut self, address: usize) -> Result<(), SaveError> {
         let durable = self.durable().ok_or_else(no_store)?;
@@ -100,11 +125,8 @@ impl AnyContext<'_> {
     ) -> Result<Option<Staged>, SaveError> {
         let durable = self.durable().ok_or_else(no_store)?;
         let fits = durable.check_size(&state);
-        let delivery = durable.turn().facts.delivery;
-        let defers = matches!(
-            delivery,
-            DeliveryKind::Durable | DeliveryKind::Reminder { .. }
-        ) && !ActorMutation::WritesCheckpointOfMessage.is_planted();
+        let defers = durable.turn().facts.delivery.is_saved_message()
+            && !ActorMutation::WritesCheckpointOfMessage.is_planted();
         let autosave = durable.autosave();
         fits.map_err(|error| autosave.staged.refuse(error))?;
         if !defers {

@@ -108,13 +108,19 @@ impl AnyContext<'_> {
         let is_changed = field
             .zip(now.as_ref())
             .is_some_and(|it| !durable.is_unchanged(it.0, it.1));
+        if has_left_early && durable.is_absent() {
+            return Err(SaveError::Failed(format!(
+                "`{method}` has left by `?` on an `Option`, so its actor is not created; return a \
+                 `Result`"
+            )));
+        }
         if has_left_early
-            && (is_changed || !durable.staged().is_empty() || durable.is_absent())
+            && (is_changed || !durable.staged().is_empty())
             && !ActorMutation::SavesAfterEarlyExit.is_planted()
         {
             return Err(SaveError::Failed(format!(
-                "`{method}` has left by `?` on an `Option` after a change or a creation, so its turn \
-                 is undone; return a `Result`, or keep the change with `let .. else {{ return None }}`"
+                "`{method}` has left by `?` on an `Option` after a change, so its turn is undone; \
+                 return a `Result`, or keep the change with `let .. else {{ return None }}`"
             )));
         }
         // A caller relies on the value even if it equals the default, which a deploy may change.

@@ -115,6 +115,17 @@ impl AnyContext<'_> {
         })
     }
 
+    /// Tells the gate if the message comes again after any failure of its turn. A durable call does
+    /// not, because an `Err` is its reply.
+    fn note_if_repeated(&mut self) {
+        if let Some(durable) = self.durable()
+            && durable.turn().facts.delivery.is_saved_message()
+            && durable.autosave().call.is_none()
+        {
+            durable.pipeline().inspect(|it| it.note_repeated());
+        }
+    }
+
     fn may_save_at_end(&mut self, reason: &ExitReason) -> bool {
         let is_orderly = reason.is_expected() || ActorMutation::SavesAfterFailure.is_planted();
         // With an open receipt, the state may contain the changes of a request whose idempotency
@@ -191,6 +202,7 @@ pub(in crate::durable) async fn in_gate(
 pub(in crate::durable) async fn run_message(actor: &mut dyn AnyActor, is_request: bool) {
     let is_mut = actor.kind().is_mut;
     open_turn(actor, is_mut, is_request);
+    actor.cx().note_if_repeated();
     if actor.cx().is_absent() {
         match actor.create().await {
             // The turn can only now learn the address of the field.

@@ -114,7 +114,7 @@ pub(super) fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
     let why = match error {
         CallError::NotSaved(SaveError::Failed(why)) => why,
         CallError::NotFound => {
-            "its receiver does not exist; call one of its `#[create]` methods, or drop the message"
+            "its receiver does not exist; drop the message, unless it is meant for the next actor of that key"
                 .to_owned()
         }
         CallError::TooOld => {

@@ -259,6 +259,13 @@ impl TurnFacts {
     }
 }
 
+impl DeliveryKind {
+    /// Returns whether this is a reminder or a durable message.
+    pub(crate) fn is_saved_message(self) -> bool {
+        matches!(self, Self::Durable | Self::Reminder { .. })
+    }
+}
+
 impl ActorEnd {
     pub(crate) fn of(reason: &ExitReason) -> Self {
         match reason {

@@ -186,7 +186,10 @@ fn kinds(actor: &Actor) -> TokenStream {
 /// Generates the `MethodKind` of a method.
 pub(super) fn kind(actor: &Actor, message: &Message) -> TokenStream {
     let (is_mut, may_stage) = (message.is_mut(), message.may_stage());
-    let needs_state = actor.needs_state(message);
+    let (ty, mut needs_state) = (&actor.ty, quote!(false));
+    if actor.may_need_state(message) {
+        needs_state = quote!(<#ty as ::quorate::Actor>::HAS_CREATE);
+    }
     quote!(::quorate::__private::MethodKind { is_mut: #is_mut, may_stage: #may_stage, needs_state: #needs_state })
 }
 

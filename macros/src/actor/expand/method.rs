@@ -147,7 +147,7 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
 /// Generates the constant with the reply that says "not found", if a durable call may need it.
 fn not_found(actor: &Actor, message: &Message) -> Option<TokenStream> {
     let reply = message.reply();
-    (actor.needs_state(message) && !actor.options.local).then(|| {
+    (actor.may_need_state(message) && !actor.options.local).then(|| {
         quote! {
             const NOT_FOUND: ::core::option::Option<::quorate::__private::NotFoundReply> = {
                 use ::quorate::__private::LacksNotFound as _;

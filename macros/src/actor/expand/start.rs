@@ -8,7 +8,7 @@ use syn::spanned::Spanned;
 use super::super::model::{Actor, Hook, ParamKind, last_segment};
 use super::checks::context_argument;
 use super::generics::declared;
-use super::{allow_lints, where_send};
+use super::{allow_lints, cfgs, where_send};
 
 pub(super) fn expand(actor: &Actor) -> TokenStream {
     let (ty, name, cfgs, allow_lints) = (&actor.ty, &actor.ty.ident, &actor.cfgs, allow_lints());
@@ -149,8 +149,17 @@ pub(super) fn absence(actor: &Actor) -> TokenStream {
     };
     let ty = &actor.ty;
     let check = quote_spanned!(mark.span()=> ::quorate::__private::expect_autosaved::<#ty>());
+    // A method whose `cfg` is off does not count.
+    let creating = actor
+        .messages
+        .iter()
+        .filter(|it| it.create_mark().is_some());
+    let cfgs = creating.map(cfgs);
     quote! {
         type Absence = ();
-        const ABSENCE: ::core::option::Option<()> = ::core::option::Option::Some(#check);
+        const ABSENCE: ::core::option::Option<()> = {
+            let __methods: &[()] = &[#(#cfgs #check),*];
+            if __methods.is_empty() { ::core::option::Option::None } else { ::core::option::Option::Some(()) }
+        };
     }
 }

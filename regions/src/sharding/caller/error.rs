@@ -6,10 +6,11 @@ use quorate::host::PrivateText;
 const OLD_RELEASE: &str =
     "the node that holds the shard has an older release of Quorate; finish the upgrade first";
 
-/// The reason why a turn must not change another key, and the ways out that all such requests have.
-pub(super) const UNSAVED_TURN: &str = "this turn may still be undone, while the request could not; \
-    make it in a method with `&self`, in an effect, or after `cx.save(&self.field).await` unless the \
-    turn handles a reminder or a durable message";
+/// The reason why a turn must not change another key.
+pub(super) const UNSAVED_TURN: &str = "this turn may still be undone, while the request could not";
+/// The ways out for a request that deletes a state.
+pub(super) const DELETE_LATER: &str =
+    "make it in a reminder, in a method with `&self`, or after `cx.save(&self.field).await`";
 
 /// Reasons why a saved state or a list of keys was not read. Nothing has changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -48,9 +49,7 @@ pub enum ForgetError {
     OwnKey,
     /// The caller is a method with `&mut self` of an autosaved actor, and an undo of its turn could
     /// not bring the key back. Nothing has changed.
-    #[error(
-        "the key was not deleted: {UNSAVED_TURN}; or send the key a durable message that calls `cx.forget()`"
-    )]
+    #[error("the key was not deleted: {UNSAVED_TURN}; {DELETE_LATER}")]
     UnsavedTurn,
     /// The node that holds the shard has a release of Quorate without this request. Nothing has
     /// changed.

@@ -100,7 +100,7 @@ impl<A: Actor> KeyedActors<A> {
         if name.names.of(key).is_current() {
             return Err(ForgetError::OwnKey);
         }
-        if quorate::host::may_be_undone() {
+        if !quorate::host::admit_request(true) {
             return Err(ForgetError::UnsavedTurn);
         }
         // An earlier cast must not start the actor after the delete.

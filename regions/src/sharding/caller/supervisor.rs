@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use futures_util::future::join_all;
 use quorate::durable::{SaveError, StoredState};
-use quorate::host::{PrivateText, may_be_undone};
+use quorate::host::{PrivateText, admit_request};
 use quorate::message::Storable;
 use quorate::{Actor, ActorRef, CallError, ExitReason};
 
@@ -14,7 +14,7 @@ use crate::sharding::caller::retry::ask;
 use crate::sharding::children::ChildEntry;
 use crate::sharding::shard::{Refused, Shard};
 
-use super::error::UNSAVED_TURN;
+use super::error::{DELETE_LATER, UNSAVED_TURN};
 use super::keyed::{KeyedActors, KeyedName};
 
 /// A supervisor whose children run somewhere in the cluster, each until it is stopped.
@@ -109,7 +109,7 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
     ///
     /// When this future is dropped, the child may start nevertheless.
     pub async fn start(&self, id: &str, arguments: T) -> Result<ActorRef<A>, StartChildError<A>> {
-        if may_be_undone() {
+        if !admit_request(false) {
             return Err(StartChildError::UnsavedTurn);
         }
         self.request_start(id, arguments).await
@@ -180,7 +180,7 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
     ///
     /// When this future is dropped, the child may be stopped nevertheless.
     pub async fn stop(&self, id: &str) -> Result<(), StopChildError> {
-        if may_be_undone() {
+        if !admit_request(true) {
             return Err(StopChildError::UnsavedTurn);
         }
         let name = self.registered().map_err(StopChildError::InDoubt)?;
@@ -302,9 +302,7 @@ pub enum StartChildError<A: Actor> {
     Failed(String),
     /// The caller is a method with `&mut self` of an autosaved actor, and an undo of its turn could
     /// not take the start back. Nothing has changed.
-    #[error(
-        "the child did not start: {UNSAVED_TURN}; or use `start_or_get`, which is safe to repeat"
-    )]
+    #[error("the child did not start: {UNSAVED_TURN}; use `start_or_get`, which is safe to repeat")]
     UnsavedTurn,
     /// The list of children was not saved. The child is not in the list.
     #[error("the child did not start: {0}")]
@@ -330,9 +328,7 @@ pub enum StopChildError {
     NotFound,
     /// The caller is a method with `&mut self` of an autosaved actor, and an undo of its turn could
     /// not bring the child back. Nothing has changed.
-    #[error(
-        "the child was not stopped: {UNSAVED_TURN}; or send the child a durable message that calls `cx.stop()`"
-    )]
+    #[error("the child was not stopped: {UNSAVED_TURN}; {DELETE_LATER}")]
     UnsavedTurn,
     /// It is unknown whether the child was stopped. Try again: [`NotFound`](Self::NotFound) then
     /// means that it was stopped.

@@ -33,7 +33,6 @@ use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::method::{answer, decode};
 use crate::actor::request::reply::{LocalReply, ReplyPort};
 use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal};
-use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::{oneshot, stopwatch};
 
 /// A queued call.
@@ -74,18 +73,10 @@ impl<'a, M: Method> Queued<'a, M> {
         self.route.is_sent()
     }
 
-    /// Begins a call that a turn makes within its gate. The call is sent only after `flushing` has
-    /// waited for the earlier writes.
+    /// Lets a call that a turn makes within its gate wait for the earlier writes before it is sent.
     #[cold]
-    pub(super) fn after(
-        flushing: Flushing,
-        to: &'a RawRef<M::Actor>,
-        method: M,
-        timeout: Duration,
-    ) -> PoolBox<Self> {
-        let mut call = Self::new(to, method, timeout);
-        call.route.next(RouteState::Flushing(flushing));
-        PoolBox::new(call)
+    pub(super) fn wait_for(&mut self, flushing: Flushing) {
+        self.route.next(RouteState::Flushing(flushing));
     }
 
     /// Goes on with a call whose method runs already, and has not answered yet.

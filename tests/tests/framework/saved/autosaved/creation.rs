@@ -131,3 +131,28 @@ async fn a_subscriber_learns_whether_the_actor_never_existed_or_was_forgotten() 
         Some(SubscriptionError::Replaced)
     );
 }
+
+#[actor]
+struct Meter<const STEP: u32>(#[autosaved] u32);
+
+#[actor]
+impl<const STEP: u32> Meter<STEP> {
+    #[cfg(any())]
+    #[create]
+    pub(crate) fn install(&mut self) {}
+
+    pub(crate) fn count(&mut self) -> u32 {
+        self.0 += STEP;
+        self.0
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_create_method_that_is_not_compiled_does_not_count() {
+    let (system, spec) = (System::new("meters"), Meter::<2>::spec_with(|| Meter(0)));
+    let meter = system
+        .spawn(spec.store(MemoryStore::default()))
+        .await
+        .unwrap();
+    assert_eq!(meter.count().await, Ok(2));
+}

@@ -81,6 +81,11 @@ impl ModelTurn {
             RemoveAll => (self.now.notes, self.saved.notes) = Default::default(),
             Forget => (self.now.notes, self.forgets) = (BTreeMap::new(), true),
             Checkpoint if self.is_refused => {}
+            Checkpoint
+                if self.forgets && self.now.cents == self.saved.cents && self.now.cents > 0 =>
+            {
+                self.is_refused = true;
+            }
             Checkpoint => {
                 self.save();
                 self.has_checkpoint = true;

@@ -65,6 +65,10 @@ impl Account {
         account.note("starts");
         if account.does("greets") {
             tell_bob(100, cx).await;
+            // Without a checkpoint, a start that fails would drop the greeting.
+            cx.save(&account.numbers)
+                .await
+                .map_err(|it| it.to_string())?;
         }
         if account.does("cannot start") {
             return Err("no start".to_owned());
