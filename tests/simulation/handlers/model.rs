@@ -17,8 +17,8 @@ macro_rules! choices {
 choices! {
     Way { Call, Cast, Once, Reminder, Durable }
     Save { None, Dropped, Refused, Checkpoint, Large, FailsCheckpoint, FailsLarge }
-    Output { None, Cast, CastWhenRoom, DelayedCast, Task, Child, Call, CastAndCall }
-    Reply { Value, Error, PortValue, PortError, OpenPort, Pipe }
+    Output { None, Cast, CastWhenRoom, DelayedCast, Forward, Item, Task, Pipe, Child, Call, CastAndCall }
+    Reply { Value, Error, NestedError, EarlyExit, PortValue, PortError, OpenPort, Pipe }
     End { None, Stop, Fail, Panic, Kill }
 }
 
@@ -136,7 +136,11 @@ impl Script {
         let count = u32::from(is_saved || runs_again);
         let is_seen = match self.output {
             Output::None | Output::Call => Some(false),
-            Output::DelayedCast | Output::Task if is_saved && next != Next::GoesOn => None,
+            Output::DelayedCast | Output::Item | Output::Task | Output::Pipe
+                if is_saved && next != Next::GoesOn =>
+            {
+                None
+            }
             _ => Some(is_saved),
         };
         Promise {
@@ -154,6 +158,10 @@ impl Script {
         self.save == Save::Checkpoint && self.is_request()
     }
 
+    fn tries_checkpoint(self) -> bool {
+        matches!(self.save, Save::Checkpoint | Save::FailsCheckpoint) && self.is_request()
+    }
+
     fn is_request(self) -> bool {
         !matches!(self.way, Way::Reminder | Way::Durable)
     }
@@ -165,6 +173,7 @@ impl Script {
 
     fn is_refused(self) -> bool {
         matches!(self.save, Save::Dropped | Save::Refused)
+            || (self.reply == Reply::EarlyExit && !self.tries_checkpoint())
     }
 
     pub(super) fn loses_write(self) -> bool {
@@ -176,6 +185,9 @@ impl Script {
     }
 
     fn is_error(self) -> bool {
-        matches!(self.reply, Reply::Error | Reply::PortError)
+        matches!(
+            self.reply,
+            Reply::Error | Reply::NestedError | Reply::PortError
+        )
     }
 }

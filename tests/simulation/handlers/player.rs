@@ -1,7 +1,7 @@
 //! An actor that follows scripts. Each turn also stages its count in a table, which must always
 //! agree with the field.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -26,6 +26,8 @@ pub(super) type Played = Result<bool, String>;
 thread_local! {
     /// The number of runs of each script, and the first run as it really went.
     pub(super) static RUNS: RefCell<BTreeMap<u32, (u32, Script)>> = RefCell::default();
+    /// Makes each script take 50 ms, so that messages wait in the mailboxes.
+    pub(super) static IS_SLOW: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Makes each panic a violation, except for those of scripts.
@@ -46,6 +48,9 @@ async fn begin(
     mut script: Script,
     cx: &mut Context<Player>,
 ) -> Script {
+    if IS_SLOW.get() {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
     *book.entry(script.id).or_default() += 1;
     if script.id != POISON && RUNS.with_borrow(|it| it.contains_key(&script.id)) {
         (script.save, script.reply, script.end) = (Save::Large, Reply::Value, End::None);
@@ -94,12 +99,23 @@ pub(super) struct Player {
 /// Evaluates `$send` with `$request`, which makes the request for the method of a script.
 macro_rules! with_method {
     ($script:ident, |$request:ident| $send:expr) => {
-        if matches!($script.reply, Reply::Value | Reply::Error) {
-            let $request = maker(|to: &ActorRef<Player>| to.play($script));
-            $send
-        } else {
-            let $request = maker(|to: &ActorRef<Player>| to.by_port($script));
-            $send
+        match $script.reply {
+            Reply::Value | Reply::Error => {
+                let $request = maker(|to: &ActorRef<Player>| to.play($script));
+                $send
+            }
+            Reply::NestedError => {
+                let $request = maker(|to: &ActorRef<Player>| to.play_nested($script));
+                $send
+            }
+            Reply::EarlyExit => {
+                let $request = maker(|to: &ActorRef<Player>| to.play_optional($script));
+                $send
+            }
+            Reply::PortValue | Reply::PortError | Reply::OpenPort | Reply::Pipe => {
+                let $request = maker(|to: &ActorRef<Player>| to.by_port($script));
+                $send
+            }
         }
     };
 }
@@ -122,6 +138,27 @@ impl Player {
             Reply::Error => Err("scripted".to_owned()),
             _ => Ok(true),
         }
+    }
+
+    pub(super) async fn play_nested(
+        &mut self,
+        script: Script,
+        cx: &mut Context<Self>,
+    ) -> Result<Played, ()> {
+        Ok(match self.steps(script, cx).await {
+            Reply::NestedError => Err("scripted".to_owned()),
+            _ => Ok(true),
+        })
+    }
+
+    pub(super) async fn play_optional(
+        &mut self,
+        script: Script,
+        cx: &mut Context<Self>,
+    ) -> Option<bool> {
+        let goes_on = self.steps(script, cx).await != Reply::EarlyExit;
+        goes_on.then_some(())?;
+        Some(true)
     }
 
     pub(super) async fn by_port(
@@ -216,6 +253,30 @@ async fn wait_as_a_call(script: Script, cx: &mut Context<Player>) {
     }
 }
 
+/// The reply of any method that plays scripts.
+trait AnyReply {
+    fn played(self) -> Played;
+}
+
+impl AnyReply for Played {
+    fn played(self) -> Played {
+        self
+    }
+}
+
+impl AnyReply for Result<Played, ()> {
+    fn played(self) -> Played {
+        self.expect("the error is nested")
+    }
+}
+
+impl AnyReply for Option<bool> {
+    /// A `None` comes only from a turn that has changed nothing since its checkpoint.
+    fn played(self) -> Played {
+        Ok(true)
+    }
+}
+
 /// Sends a script in its way. `from` is the sender of a durable message.
 pub(super) async fn send(
     from: &ActorRef<Player>,
@@ -224,13 +285,20 @@ pub(super) async fn send(
 ) -> Result<Played, CallError> {
     let (key, limit) = (script.id.to_string(), Duration::from_secs(3));
     match script.way {
-        Way::Call => with_method!(script, |it| it(to).timeout(limit).await),
-        Way::Once => with_method!(script, |it| it(to).timeout(limit).once(key).await),
+        Way::Call => with_method!(script, |it| it(to)
+            .timeout(limit)
+            .await
+            .map(AnyReply::played)),
+        Way::Once => with_method!(script, |it| it(to)
+            .timeout(limit)
+            .once(key)
+            .await
+            .map(AnyReply::played)),
         Way::Reminder => to.plan(None, script).once(key).await,
         Way::Durable => from.plan(Some(to.clone()), script).once(key).await,
         Way::Cast => {
-            with_method!(script, |it| drop(it(to).cast()));
-            Ok(Ok(false))
+            let accepted = with_method!(script, |it| it(to).cast().map_err(|_| CallError::Gone));
+            accepted.map(|()| Ok(false))
         }
     }
 }

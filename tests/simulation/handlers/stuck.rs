@@ -25,15 +25,9 @@ struct Purse(#[autosaved] u32);
 
 #[actor]
 impl Purse {
-    pub(super) fn pay(
-        &self,
-        to: ActorRef<Self>,
-        count: u32,
-        cx: &mut Context<Self>,
-    ) -> Result<(), SaveError> {
+    pub(super) fn pay(&self, to: ActorRef<Self>, count: u32, cx: &mut Context<Self>) {
         let me = cx.me();
         (0..count).for_each(|_| cx.send(to.credit(me.clone())).stage());
-        Ok(())
     }
 
     pub(super) fn credit(
@@ -136,10 +130,10 @@ fn the_status_names_a_message_that_ends_its_own_sender() {
 fn an_operator_lists_drops_and_retries_the_messages_of_many_senders() {
     run(async |cluster, purse| {
         for sender in ["ann", "eve", "bank"] {
-            purse(sender).pay(purse("bob"), 2).await??;
+            purse(sender).pay(purse("bob"), 2).await?;
             purse(sender).poison(purse("bob")).await??;
-            purse(sender).pay(purse("bob"), 1).await??;
-            purse(sender).pay(purse("kim"), 5).await??;
+            purse(sender).pay(purse("bob"), 1).await?;
+            purse(sender).pay(purse("kim"), 5).await?;
         }
         for (words, result) in [
             ("purses", "messages: 18; senders: 2"),
@@ -188,9 +182,9 @@ async fn fill(from: &ActorRef<Purse>, to: &ActorRef<Purse>) -> Outcome {
     for _ in 0..16 {
         from.pay(to.clone(), 1_024)
             .timeout(Duration::from_secs(30))
-            .await??;
+            .await?;
     }
-    assert!(from.pay(to.clone(), 1).await?.is_err());
+    assert!(from.pay(to.clone(), 1).await.is_err());
     Ok(())
 }
 
@@ -213,8 +207,8 @@ fn two_full_outboxes_for_each_other_drain() {
 fn a_full_outbox_has_a_bounded_reserve_for_others_and_is_dropped_by_one_command() {
     run(async |cluster, purse| {
         fill(&purse("ann"), &purse("bob")).await?;
-        purse("ann").pay(purse("kim"), 1_024).await??;
-        assert!(purse("ann").pay(purse("kim"), 1).await?.is_err());
+        purse("ann").pay(purse("kim"), 1_024).await?;
+        assert!(purse("ann").pay(purse("kim"), 1).await.is_err());
         let dropped = messages(cluster, "purses ann --to-key bob --drop --yes").await;
         assert!(dropped.ends_with("dropped: 16384"), "{dropped}");
         IS_AWAY.set(false);

@@ -8,11 +8,12 @@ use std::cell::RefCell;
 use futures_util::future::join_all;
 use quorate::host::ActorMutation;
 use quorate::testing::{Simulation, SimulationError, note, random_below};
+use quorate_regions::operating::HandOffTarget;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 
 use super::model::{End, Next, Output, Reply, Save, Script, Way};
-use super::player::{POISON, Player, RUNS, send, watch_panics};
+use super::player::{IS_SLOW, POISON, Player, RUNS, send, watch_panics};
 use super::store::Connection;
 use super::{problems, seconds, witness};
 use crate::planted::is_found;
@@ -30,6 +31,24 @@ const SCRIPTS_MAX: usize = 400;
 #[ignore = "slow: .ci/run sweeps"]
 fn scripts_count_as_the_table_says() {
     Simulation::new().seeds(4).run(scripts);
+}
+
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn scripts_lose_nothing_at_orderly_ends() {
+    Simulation::new().seeds(4).run(orderly_ends);
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_move_that_drops_accepted_casts() {
+    is_found(ActorMutation::DropsAcceptedCasts, orderly_ends, "is lost");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_change_that_outlasts_an_early_exit() {
+    finds(ActorMutation::SavesAfterEarlyExit, "times | has left");
 }
 
 fn finds(fault: ActorMutation, reason: &str) {
@@ -81,7 +100,7 @@ fn finds_a_reminder_that_ends_without_its_write() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_reply_that_leaves_at_a_full_tail() {
-    finds(ActorMutation::FullTailReleasesReply, "is lost");
+    finds(ActorMutation::FullTailReleasesReply, "is lost | has left");
 }
 
 #[test]
@@ -146,7 +165,7 @@ struct Sent {
 
 async fn scripts() -> Outcome {
     let sizes = one_of(&[&[1][..], &[3], &[1, 1, 1], &[1, 1, 1]]);
-    let mut game = Game::start(sizes).await?;
+    let mut game = Game::start(sizes, 1_000).await?;
     let changes_regions = sizes.len() == 1 && random_below(2) == 0;
     if changes_regions {
         game.cluster.prepare_regions(&[("south", 1), ("west", 1)])?;
@@ -172,17 +191,64 @@ async fn scripts() -> Outcome {
         _ = join_all((0..10).map(caller)) => {}
         ended = faults => ended?,
     }
-    note(format_args!("checks {} scripts", game.sent.borrow().len()));
-    let mut open = Ok(());
-    for _ in 0..60 {
-        seconds(10).await;
-        open = game.check(has_poison).await;
-        observer::check()?;
-        if open.is_ok() {
-            break;
+    game.check_in_the_end(has_poison).await
+}
+
+/// Fills the mailboxes with casts, and then ends actors in order while other scripts arrive. No
+/// script fails its actor, so each one counts exactly as the model says.
+async fn orderly_ends() -> Outcome {
+    let game = Game::start(one_of(&[&[3][..], &[1, 1, 1]]), one_of(&[2, 1_000])).await?;
+    IS_SLOW.set(true);
+    let harmless = |way| Script {
+        way,
+        save: one_of(&[
+            Save::None,
+            Save::Checkpoint,
+            Save::Checkpoint,
+            Save::Refused,
+        ]),
+        reply: one_of(&[Reply::Value, Reply::Value, Reply::Error, Reply::EarlyExit]),
+        end: End::None,
+        fails_read: false,
+        ..game.draw()
+    };
+    for _ in 0..6 {
+        join_all((0..50).map(|_| game.send_new(harmless(Way::Cast)))).await;
+        // The casts must have reached their actors, which do not wait for later ones.
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        let ways = [Way::Call, Way::Once, Way::Reminder, Way::Durable];
+        let others = (0..12).map(|_| game.send_new(harmless(one_of(&ways))));
+        tokio::join!(end_in_order(&game.cluster), join_all(others)).0?;
+        game.cluster.settle().await?;
+    }
+    for sent in game
+        .sent
+        .borrow_mut()
+        .iter_mut()
+        .filter(|it| it.script.way == Way::Cast)
+    {
+        sent.is_confirmed = sent.answers > 0 && sent.script.promise().is_saved;
+    }
+    game.check_in_the_end(false).await
+}
+
+async fn end_in_order(cluster: &TestCluster) -> Outcome {
+    let node = one_of(&cluster.nodes().collect::<Vec<_>>());
+    match one_of(&["hand-off", "drain", "shutdown", "idle stop"]) {
+        "hand-off" => {
+            let target = HandOffTarget::Region(one_of(&REGIONS[..3]).parse()?);
+            drop(node.cluster().hand_off("first", target).await);
+        }
+        "idle stop" => seconds(3).await,
+        how => {
+            if how == "drain" {
+                node.cluster().drain().await;
+            }
+            node.leave().await?;
+            node.restart().await?;
         }
     }
-    Ok(open?)
+    Ok(())
 }
 
 impl Game {
@@ -190,7 +256,7 @@ impl Game {
     const KEYS: Name<Player> = Name::new("players");
     const CHILDREN: Name<ClusterSupervisor<Player, ()>> = Name::new("players");
 
-    async fn start(sizes: &[usize]) -> Result<Self, SimulationError> {
+    async fn start(sizes: &[usize], actors_max: i64) -> Result<Self, SimulationError> {
         watch_panics();
         let (has_children, has_database) = (random_below(2) == 0, random_below(3) == 0);
         note(format_args!(
@@ -216,9 +282,15 @@ impl Game {
             })
         };
         let regions: Vec<_> = REGIONS.into_iter().zip(sizes.iter().copied()).collect();
-        let cluster =
-            TestCluster::start_with(&regions, |it| it.set("timings.lease_max", "3s"), program)
-                .await?;
+        let cluster = TestCluster::start_with(
+            &regions,
+            |it| {
+                it.set("timings.lease_max", "3s")
+                    .set("node.actors_max", actors_max)
+            },
+            program,
+        )
+        .await?;
         cluster.settle().await?;
         let game = Self {
             cluster,
@@ -241,9 +313,9 @@ impl Game {
             id: POISON,
             way: Way::Durable,
             save: one_of(&[Save::None, Save::Dropped, Save::Refused]),
-            reply: one_of(&[Reply::Error, Reply::PortError]),
+            reply: one_of(&[Reply::Error, Reply::NestedError, Reply::PortError]),
             end: one_of(&[End::None, End::Fail, End::Panic]),
-            ..self.draw(0)
+            ..self.draw()
         };
         let to = one_of(&[0, 1, POISONER]);
         note(format_args!("poisons {to} with {script:?}"));
@@ -251,11 +323,8 @@ impl Game {
         send(&from, &to, script).await == Ok(Ok(false))
     }
 
-    fn draw(&self, id: u32) -> Script {
-        let mut script = Script {
-            id,
-            ..Script::numbered(random_below(Script::COUNT.into()) as u32)
-        };
+    fn draw(&self) -> Script {
+        let mut script = Script::numbered(random_below(Script::COUNT.into()) as u32);
         script.save = one_of(&[script.save, script.save, Save::None]);
         if !self.has_database && matches!(script.save, Save::FailsCheckpoint | Save::FailsLarge) {
             script.save = Save::Checkpoint;
@@ -268,10 +337,17 @@ impl Game {
     }
 
     async fn step(&self) {
+        self.send_new(self.draw()).await;
+    }
+
+    async fn send_new(&self, script: Script) {
         let index = self.sent.borrow().len();
         if index < SCRIPTS_MAX {
             self.sent.borrow_mut().push(Sent {
-                script: self.draw(index as u32),
+                script: Script {
+                    id: index as u32,
+                    ..script
+                },
                 from: random_below(PLAYERS),
                 to: random_below(PLAYERS),
                 answers: 0,
@@ -279,6 +355,20 @@ impl Game {
             });
             self.send(index).await;
         }
+    }
+
+    async fn check_in_the_end(&self, has_poison: bool) -> Outcome {
+        note(format_args!("checks {} scripts", self.sent.borrow().len()));
+        let mut open = Ok(());
+        for _ in 0..60 {
+            seconds(10).await;
+            open = self.check(has_poison).await;
+            observer::check()?;
+            if open.is_ok() {
+                break;
+            }
+        }
+        Ok(open?)
     }
 
     async fn send(&self, index: usize) {

@@ -16,6 +16,7 @@ static WITNESS: Name<Witness> = Name::new("witness");
 thread_local! {
     /// The scripts whose outputs have arrived.
     static SEEN: RefCell<BTreeSet<u32>> = RefCell::default();
+    static PORTS: RefCell<Vec<ReplyPort<()>>> = RefCell::default();
 }
 
 /// Has a saved state, so that a call of `see` would change it for good.
@@ -27,6 +28,10 @@ impl Witness {
     pub(super) fn see(&mut self, script: u32) {
         self.0 += 1;
         SEEN.with_borrow_mut(|it| it.insert(script));
+    }
+
+    pub(super) fn lend(&self, port: ReplyPort<()>) {
+        PORTS.with_borrow_mut(|it| it.push(port));
     }
 
     pub(super) fn count(&self) -> u32 {
@@ -68,6 +73,20 @@ pub(super) async fn tell(witness: &ActorRef<Witness>, script: Script, cx: &mut C
         Output::CastWhenRoom => drop(see.cast_when_room().await),
         Output::DelayedCast => drop(see.after(Duration::ZERO)),
         Output::Task => drop(cx.spawn(async move { drop(own.see(id).cast()) })),
+        Output::Pipe => {
+            let work = async move { drop(own.see(id).cast()) };
+            let _ = cx.pipe(work, |me, ()| me.echo());
+        }
+        Output::Forward => see.forward(open_port(own).await),
+        Output::Item => {
+            let (sender, mut items) = cx.channel(1);
+            drop(sender.send(id).await);
+            tokio::spawn(async move {
+                if let Some(Ok(id)) = items.next().await {
+                    SEEN.with_borrow_mut(|it| it.insert(id));
+                }
+            });
+        }
         Output::Child => {
             let spec = Child::spec_with(move || Child(id)).restart(Restart::Temporary);
             drop(cx.system().spawn(spec).await);
@@ -77,6 +96,17 @@ pub(super) async fn tell(witness: &ActorRef<Witness>, script: Script, cx: &mut C
             if see.cast().is_ok() {
                 check_refused(&witness.count().await);
             }
+        }
+    }
+}
+
+/// Returns the port of a call that waits for its reply.
+async fn open_port(witness: ActorRef<Witness>) -> ReplyPort<()> {
+    tokio::spawn(async move { witness.lend().await });
+    loop {
+        match PORTS.with_borrow_mut(Vec::pop) {
+            Some(port) => return port,
+            None => tokio::task::yield_now().await,
         }
     }
 }
