@@ -197,7 +197,9 @@ async fn scripts() -> Outcome {
 /// Fills the mailboxes with casts, and then ends actors in order while other scripts arrive. No
 /// script fails its actor, so each one counts exactly as the model says.
 async fn orderly_ends() -> Outcome {
-    let game = Game::start(one_of(&[&[3][..], &[1, 1, 1]]), one_of(&[2, 1_000])).await?;
+    // An eviction comes at any moment, and so may cross a cast from another node.
+    let (sizes, actors_max) = one_of(&[(&[3][..], 1_000), (&[1, 1, 1], 1_000), (&[1], 2)]);
+    let game = Game::start(sizes, actors_max).await?;
     IS_SLOW.set(true);
     let harmless = |way| Script {
         way,
@@ -213,6 +215,9 @@ async fn orderly_ends() -> Outcome {
         ..game.draw()
     };
     for _ in 0..6 {
+        for number in 0..PLAYERS {
+            game.players([number]).await[0].echo().await?.ok();
+        }
         join_all((0..50).map(|_| game.send_new(harmless(Way::Cast)))).await;
         // The casts must have reached their actors, which do not wait for later ones.
         tokio::time::sleep(Duration::from_millis(100)).await;

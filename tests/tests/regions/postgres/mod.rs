@@ -72,13 +72,12 @@ impl Cart {
     }
 
     /// Stops the actor, so that the next call loads the cart.
-    pub fn leave(&mut self, cx: &mut Context<Self>) {
-        self.0.clear();
+    pub fn leave(&self, cx: &mut Context<Self>) {
         cx.stop();
     }
 
     /// Returns the items.
-    pub fn items(&mut self) -> Vec<String> {
+    pub fn items(&self) -> Vec<String> {
         self.0.clone()
     }
 }

@@ -88,7 +88,7 @@ async fn a_read_only_server_fails_saves_without_doubt_and_gets_few_connections()
     for saved in saves {
         let error = saved.expect_err("nothing can be saved");
         assert!(
-            error.starts_with("Failed") && error.contains("read-only"),
+            error.starts_with("NotSaved(Failed") && error.contains("read-only"),
             "{error}"
         );
     }

@@ -89,7 +89,7 @@ async fn a_pooler_that_looks_like_a_direct_connection_fails_no_save() {
     let node = cluster.node("east", 0);
     add(node, "ann", "tea").await;
     let lost = || server.run("grep -c 'prepared statement .* does not exist' log || true");
-    let save = async || assert_eq!(try_add(node, "ann", "tea").await, Ok(()));
+    let save = async || assert_eq!(try_add(node, "ann", &new_item()).await, Ok(()));
     until("a lost statement", async || {
         save().await;
         (lost() != "0\n").then_some(())
@@ -109,7 +109,7 @@ async fn without_a_pooler_saves_use_a_prepared_statement() {
     let cluster = start(&server, &ONE_NODE, in_postgres, program).await;
     server.set("log_statement", "all").await;
     until("a prepared save", async || {
-        add(cluster.node("east", 0), "ann", "tea").await;
+        add(cluster.node("east", 0), "ann", &new_item()).await;
         let found = server.run("grep 'execute s[0-9]*: WITH writes' log || true");
         (!found.is_empty()).then_some(())
     })
@@ -211,4 +211,10 @@ async fn read_body(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
     body.resize(length as usize, 0);
     from.read_exact(&mut body[4..]).await?;
     Ok(body)
+}
+
+/// Returns an item that no cart has, so that adding it makes a save.
+fn new_item() -> String {
+    static NUMBER: AtomicUsize = AtomicUsize::new(0);
+    NUMBER.fetch_add(1, Ordering::Relaxed).to_string()
 }
