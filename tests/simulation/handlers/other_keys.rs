@@ -83,7 +83,7 @@ fn a_turn_forgets_starts_and_stops_others_only_after_a_checkpoint() {
         let (clerks, helpers) = (node.keyed(CLERKS), node.supervisor(HELPERS));
         let ids = async || {
             let children = helpers.children().await.unwrap();
-            Vec::from_iter(children.into_iter().map(|it| it.id))
+            children.into_iter().map(|it| it.id).collect::<Vec<_>>()
         };
         clerks.get("bob").count(5).await?;
         helpers.start("old", ()).await?;

@@ -145,7 +145,7 @@ impl Scheduler {
             }
         }
         local.defers_until.set(start + 2 * took);
-        let rounds = took.div_duration_f32(POLL_MAX) as u32;
+        let rounds = (took.as_micros() / POLL_MAX.as_micros()) as u32;
         local
             .yields_owed
             .set(rounds.saturating_sub(1).min(YIELDS_MAX));
