@@ -105,7 +105,8 @@ fn cited(letter: char, text: &str) -> Vec<u32> {
         let digits = word
             .strip_prefix(letter)
             .or_else(|| word.strip_prefix(letter.to_ascii_lowercase()))?;
-        digits.parse().ok()
+        // A leading zero belongs to an error code of the compiler.
+        digits.parse().ok().filter(|_| !digits.starts_with('0'))
     };
     words.filter_map(number).collect()
 }
@@ -126,7 +127,7 @@ fn citations(letter: char, source: &Source) -> Vec<(usize, u32)> {
 #[test]
 fn cited_rules_exist() {
     assert_eq!(
-        cited('R', "see R13, and `r8_a_name_r40`; not R2D2"),
+        cited('R', "see R13, and `r8_a_name_r40`; not R2D2 or R0080"),
         [13, 8, 40]
     );
     let source = Source::new("x.rs", "fn r1_a() {}\n/// R2.\nlet r3 = 0;");
