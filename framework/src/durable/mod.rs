@@ -57,7 +57,7 @@
 //! | do work outside of the program | an [`Effect`], with [`cx.run`](crate::Context::run) | [`EffectAttempt`], [`EffectError`], [`GaveUp`], [`StreamingEffect`] |
 //! | get a message later, also after a restart | [`cx.remind`](crate::Context::remind) and [`remind_every`](crate::Context::remind_every) | [`REMINDERS_MAX`] |
 //! | make a call safe to repeat | [`once`](crate::Request::once), at the caller | [`OnceCall`] |
-//! | refuse calls until a key is created | `#[create]` on the methods that may create it | [`NotFound`] |
+//! | refuse calls until a key is created | `#[create]` on a method | [`NotFound`] |
 //! | delete the state, the tables and the reminders | [`cx.forget`](crate::Context::forget) | |
 //!
 //! An actor with a store but no state can stage the same parts.

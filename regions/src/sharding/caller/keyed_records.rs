@@ -81,7 +81,7 @@ impl<A: Actor> KeyedActors<A> {
     /// its [idempotency keys](quorate::Request::once) in one write. It is not an error if the key
     /// has none of these.
     ///
-    /// After `Ok`, the old state never comes back, and the next message starts an empty actor.
+    /// After `Ok`, the old state never comes back, and the key is as if it had never been used.
     /// While the key's shard moves, this tries again for up to 30 s. If the spec has its own
     /// [`store`](quorate::ChildSpec::store), the state in that store is not deleted.
     ///
