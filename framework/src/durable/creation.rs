@@ -89,11 +89,20 @@ impl AnyContext<'_> {
         self.durable().is_some_and(|it| it.is_absent())
     }
 
-    fn set_stage(&mut self, is_starting: bool, is_creating: bool) {
+    fn set_stage(&mut self, stage: Stage) {
         if let Some(durable) = self.durable() {
-            (durable.is_starting, durable.autosave().is_creating) = (is_starting, is_creating);
+            durable.is_starting = stage == Stage::Init;
+            durable.autosave().is_creating = stage != Stage::Over;
         }
     }
+}
+
+/// The part of [`create`] that runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Init,
+    Continued,
+    Over,
 }
 
 /// Starts an absent actor, as the first part of the turn of a `#[create]` method: runs the
@@ -103,16 +112,16 @@ pub(super) async fn create<A: Actor>(
     cx: &mut Context<A>,
 ) -> Result<(), ExitReason> {
     cx.header().begin_creation();
-    cx.any().set_stage(true, true);
+    cx.any().set_stage(Stage::Init);
     let started = run_init(cx).await;
-    cx.any().set_stage(false, started.is_ok());
-    let mut actor = started?;
+    let mut actor = started.inspect_err(|_| cx.any().set_stage(Stage::Over))?;
+    cx.any().set_stage(Stage::Continued);
     while cx.goes_on() && !cx.has_exit() {
         cx.take_go_on();
         actor.continued(cx).await;
         consume_budget().await;
     }
-    cx.any().set_stage(false, false);
+    cx.any().set_stage(Stage::Over);
     *value = Ok(actor);
     Ok(())
 }
