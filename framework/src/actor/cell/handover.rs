@@ -259,9 +259,14 @@ pub(super) fn drop_start<A: Actor>(start: Option<StartFn<A>>) {
     if let Some(start) = start
         && panics::caught(|| drop(start)).is_err()
     {
-        tracing::error!(
-            target: "quorate::exit", actor = A::NAME,
-            "dropping the arguments that an actor was started with panicked"
-        );
+        log_arguments_panic(A::NAME);
     }
+}
+
+#[cold]
+fn log_arguments_panic(actor: &str) {
+    tracing::error!(
+        target: "quorate::exit", actor,
+        "dropping the arguments that an actor was started with panicked"
+    );
 }

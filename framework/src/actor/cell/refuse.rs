@@ -12,8 +12,13 @@ use crate::metrics;
 /// any of these steps is logged, and goes no further.
 pub(crate) fn refuse<A: Actor>(item: Item<A>, refusal: &Refusal) {
     if panics::caught(|| refuse_now(item, refusal)).is_err() {
-        tracing::error!(target: "quorate::dead_letter", actor = A::NAME, "dropping a message, or `undelivered`, panicked");
+        log_panic(A::NAME);
     }
+}
+
+#[cold]
+fn log_panic(actor: &str) {
+    tracing::error!(target: "quorate::dead_letter", actor, "dropping a message, or `undelivered`, panicked");
 }
 
 fn refuse_now<A: Actor>(item: Item<A>, refusal: &Refusal) {

@@ -176,22 +176,30 @@ impl<A: Actor> ActorCell<A> {
         trace: Option<TraceParent>,
         body: Option<&[u8]>,
     ) -> Option<PoolBox<Stamp>> {
-        let sent = self.handler_time().takes_time().then(|| {
+        let is_timed = self.handler_time().takes_time();
+        if is_timed {
             metrics::found_waiting(A::NAME, self.mailbox().filled().0);
-            Instant::now()
-        });
-        let trace_state = trace.and_then(|parent| match body {
-            Some(body) => trace::state::read(parent, body),
-            None => trace::current_state(),
-        });
-        (sent.is_some() || trace.is_some()).then(|| {
-            PoolBox::new(Stamp {
-                sent,
-                trace,
-                trace_state,
-            })
-        })
+        }
+        stamp_of(is_timed, trace, body)
     }
+}
+
+fn stamp_of(
+    is_timed: bool,
+    trace: Option<TraceParent>,
+    body: Option<&[u8]>,
+) -> Option<PoolBox<Stamp>> {
+    let trace_state = trace.and_then(|parent| match body {
+        Some(body) => trace::state::read(parent, body),
+        None => trace::current_state(),
+    });
+    (is_timed || trace.is_some()).then(|| {
+        PoolBox::new(Stamp {
+            sent: is_timed.then(Instant::now),
+            trace,
+            trace_state,
+        })
+    })
 }
 
 #[cfg(test)]

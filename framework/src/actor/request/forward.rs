@@ -110,9 +110,12 @@ impl<M: Method> Request<'_, M> {
                 shared.is_sent.store(call.is_sent(), Ordering::Relaxed);
                 polled
             });
-            match result.await.map_err(call::failed::<M>) {
+            match result.await {
                 Ok(answer) => reply.send(answer),
-                Err(error) => failed(<M::Actor as Actor>::NAME, M::NAME, &error),
+                Err(error) => {
+                    call::note_failure(<M::Actor as Actor>::NAME, M::NAME, &error);
+                    failed(<M::Actor as Actor>::NAME, M::NAME, &error);
+                }
             }
         };
         Sending::new(erased(call), progress)
