@@ -50,6 +50,10 @@ pub enum ActorMutation {
     DropsForAbsent,
     /// A planned end does not handle the casts in the mailbox (S12).
     DropsAcceptedCasts,
+    /// A planned end does not wait for the casts that are on their way (S12).
+    EndsAmidCasts,
+    /// An actor ends while its own casts still wait in their refs (S12).
+    EndsBeforeOwnCasts,
     /// An actor ends as idle although a delayed cast of its own is pending (S12).
     IdlesAmidDelayedCast,
     /// A turn that waits for room in a full tail releases its reply early.

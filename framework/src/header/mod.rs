@@ -8,6 +8,7 @@
 //! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
 //! label, header_ref    the actor's name in reports; references to a header
 //! busy, open_work      whether a handler is waiting; background work that a stop waits for
+//! senders, own_casts   the casts to the actor, and of the actor, that its end waits for
 //! init_casts           the delayed casts of an `#[init]`, which may run again
 //! eviction, pins       ending an idle actor early; which incarnation may handle a message
 //! address, ref_name    the number and the name by which other nodes know the actor
@@ -35,11 +36,13 @@ pub(crate) mod link;
 mod loom_tests;
 pub(crate) mod monitor;
 pub(crate) mod open_work;
+pub(crate) mod own_casts;
 pub(crate) mod panics;
 mod parent;
 mod pins;
 pub(crate) mod policy;
 pub(crate) mod ref_name;
+pub(crate) mod senders;
 pub(crate) mod signals;
 
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
@@ -113,6 +116,8 @@ struct Rare {
     number: OnceLock<u64>,
     named: OnceLock<Named>,
     work: open_work::WorkCounts,
+    senders: senders::Senders,
+    own_casts: OnceLock<own_casts::OwnCasts>,
     init: Mutex<init_casts::InitState>,
     /// An [`Eviction`](eviction::Eviction).
     eviction: AtomicU8,
@@ -196,6 +201,9 @@ impl Header {
         }
         // Reset before the actor is alive, or a signal to the new incarnation could be lost.
         self.signals.reset();
+        if let Some(rare) = self.rare.get() {
+            rare.senders.reopen();
+        }
         self.handling.store(NO_METHOD, Ordering::Relaxed);
         record.ending = None;
         if self.life.load().is_normal() {

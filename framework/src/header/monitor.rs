@@ -52,19 +52,26 @@ pub struct Down {
 /// A callback that gets the exit reason of a monitored incarnation, once.
 pub(crate) struct Watcher {
     id: MonitorId,
-    /// Whether the callback stays when the actor is reinitialised.
-    awaits_end: bool,
+    fires: Fires,
     /// The [number](Header::number) of the actor that gets the `Down`, for a monitor on an actor of
     /// another node.
     pub(crate) recipient: Option<u64>,
     tell: Box<dyn FnOnce(ExitReason) + Send>,
 }
 
+/// The event before the end of the incarnation at which a watcher fires too.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fires {
+    AtLostState,
+    AtRecall,
+    OnlyAtEnd,
+}
+
 impl Watcher {
     pub(crate) fn new(id: MonitorId, tell: impl FnOnce(ExitReason) + Send + 'static) -> Self {
         Self {
             id,
-            awaits_end: false,
+            fires: Fires::AtLostState,
             recipient: None,
             tell: Box::new(tell),
         }
@@ -73,7 +80,14 @@ impl Watcher {
     /// Makes the watcher fire only when the incarnation ends, and not when the actor is
     /// reinitialised after a failed save.
     pub(crate) fn awaiting_end(mut self) -> Self {
-        self.awaits_end = true;
+        self.fires = Fires::OnlyAtEnd;
+        self
+    }
+
+    /// Makes the watcher fire when the incarnation ends, or earlier if the actor recalls the
+    /// permits of its [senders](super::senders).
+    pub(crate) fn awaiting_recall(mut self) -> Self {
+        self.fires = Fires::AtRecall;
         self
     }
 
@@ -124,16 +138,26 @@ impl Header {
 
     /// Fires the monitors of an actor that is reinitialised. Its links stay.
     pub(crate) fn tell_of_lost_state(&self) {
+        let why = "its state was not saved, and it starts again from the last save";
+        self.fire_early(Fires::AtLostState, &ExitReason::error(why));
+    }
+
+    /// Returns whether a program waits for a `Down`, and not only the framework for the end.
+    pub(super) fn has_monitor(&self) -> bool {
+        (self.rare().watchers.lock().iter()).any(|it| it.fires == Fires::AtLostState)
+    }
+
+    pub(super) fn recall_permits(&self) {
+        self.fire_early(Fires::AtRecall, &ExitReason::Shutdown);
+    }
+
+    fn fire_early(&self, event: Fires, reason: &ExitReason) {
         let Some(rare) = self.rare.get() else {
             return;
         };
-        let watchers: Vec<_> = rare
-            .watchers
-            .lock()
-            .extract_if(.., |watcher| !watcher.awaits_end)
+        let watchers: Vec<_> = (rare.watchers.lock())
+            .extract_if(.., |watcher| watcher.fires == event)
             .collect();
-        let reason =
-            ExitReason::error("its state was not saved, and it starts again from the last save");
         for watcher in watchers {
             watcher.fire(reason.clone());
         }

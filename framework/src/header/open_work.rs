@@ -11,12 +11,14 @@
 //! an attached stream        cuts it                        is put off    is put off
 //! a delayed cast            cuts it                        is put off    cuts it
 //! a cast in the mailbox     waits, if there is a store     is put off    is put off
+//! an admitted sender        waits                          waits         waits
 //! ```
 //!
 //! Each cell says what the end does about the work. An end *waits* for at most the actor's
 //! `shutdown` time. An end that *is put off* does not begin while the work is open. An *idle end*
 //! follows `stop_after_idle`, and an *eviction* ends an idle actor earlier, to make room for
-//! others. A *pipe* is a future whose output comes back to the actor as a message.
+//! others. A *pipe* is a future whose output comes back to the actor as a message. A
+//! [sender](super::senders) is a ref whose casts may be on their way.
 //!
 //! Work that is cut is counted and logged. The attempts of effects belong to the node and not to
 //! the actor, so they can go on without the actor. In a move,
@@ -25,12 +27,13 @@
 
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::task::{Context, Poll, Waker, ready};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use tokio::time::{Instant, Sleep, sleep_until};
 
 use super::policy::Shutdown;
+use super::signals::Signal;
 use super::{Header, HeaderRef};
 use crate::lease::Lease;
 use crate::lease::freeze::FreezeState;
@@ -113,7 +116,8 @@ impl Backlog {
 
 struct Wait {
     since: Instant,
-    limit: Pin<Box<Sleep>>,
+    deadline: Instant,
+    timer: Pin<Box<Sleep>>,
     waker: Waker,
 }
 
@@ -204,8 +208,9 @@ impl Header {
             .is_some_and(|it| it.work.by_kind[kind as usize].load(Ordering::SeqCst) > 0)
     }
 
-    /// Notes that the `shutdown` time begins now, unless it runs already.
-    pub(crate) fn begin_shutdown_time(&self, has_hook: bool) {
+    /// Notes that the `shutdown` time begins now, unless it runs already. The actor is closed to
+    /// senders at once, even amid a long handler, unless it has open work that may need a cast.
+    pub(crate) fn begin_shutdown_time(&self, signal: Signal, has_hook: bool) {
         if !self.signals.has_shutdown() {
             let given_up = self
                 .freeze_state()
@@ -219,6 +224,13 @@ impl Header {
                 backlog: Backlog::default(),
             }));
         }
+        if signal != Signal::Shutdown || !(self.has_open(WorkKind::Port) || self.has_pipe()) {
+            self.close_to_senders();
+        }
+    }
+
+    fn has_pipe(&self) -> bool {
+        self.has_open(WorkKind::Pipe) || self.has_open(WorkKind::Source)
     }
 
     /// Ready when an actor that was told to shut down has no open work, or has run out of time to
@@ -226,13 +238,13 @@ impl Header {
     ///
     /// During the shutdown of a whole system, `since` may be an earlier instant. If only pipes and
     /// sources are open, the time counts from that instant, so that the waits of actors which stop
-    /// one by one do not add up. `backlog` is the number of messages that count as open work.
+    /// one by one do not add up. `backlog` returns the number of messages that count as open work.
     #[cold]
     pub(crate) fn poll_open_work(
         &self,
         shutdown: Shutdown,
         since: Option<Instant>,
-        backlog: usize,
+        backlog: &mut dyn FnMut() -> usize,
         task: &mut Context<'_>,
     ) -> Poll<()> {
         let mut stop = self.rare().work.stop.lock();
@@ -240,28 +252,43 @@ impl Header {
             return Poll::Ready(());
         };
         let has_port = stop.awaits_ports && self.has_open(WorkKind::Port);
-        let has_backlog = stop.backlog.remains(backlog);
-        let has_pipe = self.has_open(WorkKind::Pipe) || self.has_open(WorkKind::Source);
-        if !has_port && !has_backlog && !has_pipe {
-            return Poll::Ready(());
-        }
-        let limit = match shutdown {
+        let has_work = has_port || self.has_pipe();
+        let limit = WAIT_MAX.min(match shutdown {
             // The last fifth of the time is left for an orderly stop.
             Shutdown::After(time) => time / 5 * 4,
             Shutdown::Kill | Shutdown::Infinity => shutdown.time_for_work(),
-        };
+        });
+        // Open work may need a cast, but must leave time for the senders to return their permits.
+        let closes_at = stop.since + limit / 4 * 3;
+        let has_closed = (!has_work || Instant::now() >= closes_at) && self.close_to_senders();
+        let is_open = !self.is_closed_to_senders();
+        // The senders are read before the mailbox, because a sender leaves after its last cast.
+        let has_senders = !is_open && self.has_senders(task);
+        if has_closed || has_senders {
+            stop.backlog = Backlog::default();
+        }
+        let has_backlog = has_senders || stop.backlog.remains(backlog());
+        if !has_work && !has_backlog {
+            return Poll::Ready(());
+        }
         let since = since.filter(|it| !has_port && !has_backlog && *it < stop.since);
-        let deadline = since.unwrap_or(stop.since) + limit.min(WAIT_MAX);
+        let deadline = since.unwrap_or(stop.since) + limit;
         if Instant::now() < deadline {
+            let wakes_at = deadline.min(if is_open { closes_at } else { deadline });
             let wait = stop.wait.get_or_insert_with(|| Wait {
                 since: Instant::now(),
-                limit: Box::pin(sleep_until(deadline)),
+                deadline,
+                timer: Box::pin(sleep_until(wakes_at)),
                 waker: task.waker().clone(),
             });
-            if wait.limit.deadline() != deadline {
-                wait.limit.as_mut().reset(deadline);
+            wait.deadline = deadline;
+            if wait.timer.deadline() != wakes_at {
+                wait.timer.as_mut().reset(wakes_at);
             }
-            ready!(wait.limit.as_mut().poll(task));
+            if wait.timer.as_mut().poll(task).is_ready() {
+                task.waker().wake_by_ref();
+            }
+            return Poll::Pending;
         }
         if let Some(shared) = self.freeze_state().filter(|_| has_port) {
             shared.note_port_given_up();
@@ -279,7 +306,7 @@ impl Header {
 
     pub(crate) fn open_work_deadline(&self) -> Option<Instant> {
         let stop = self.rare().work.stop.lock();
-        Some(stop.as_ref()?.wait.as_ref()?.limit.deadline())
+        Some(stop.as_ref()?.wait.as_ref()?.deadline)
     }
 
     /// Ends the wait for open work, whose waker would keep the actor in memory.

@@ -12,7 +12,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate::durable::{Lease, StateStore as _, StoredState, Validity};
-use quorate::host::{ActorAddress, Mutex, RowStore, StoredTypes, drop_unsent, erased};
+use quorate::host::{ActorAddress, CastLimits, Mutex, RowStore, StoredTypes, drop_unsent, erased};
 use quorate::remote::Peer;
 use quorate::sending::Redirector;
 use quorate::{Actor, ActorRef, ChildSpec, Name, StartError, System};
@@ -213,8 +213,18 @@ impl HostedSingleton {
     ///
     /// When the singleton was created with another type.
     pub(crate) fn actor<A: Actor>(&self) -> ActorRef<A> {
-        match (&*self.redirector as &dyn Any).downcast_ref::<Redirector<A>>() {
-            Some(redirector) => redirector.actor(),
+        self.typed_redirector().actor()
+    }
+
+    /// Lets the casts that would cross an orderly end of the holder wait for the next holder.
+    pub(crate) fn hold_casts<A: Actor>(&self) {
+        let limits = CastLimits::new(self.system.clone()).needing_location();
+        self.typed_redirector::<A>().hold_casts(&Arc::new(limits));
+    }
+
+    fn typed_redirector<A: Actor>(&self) -> &Redirector<A> {
+        match (&*self.redirector as &dyn Any).downcast_ref() {
+            Some(redirector) => redirector,
             None => panic!("the singleton {:?} has another type", self.name),
         }
     }

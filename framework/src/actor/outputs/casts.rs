@@ -23,6 +23,7 @@ use crate::actor::request::CastError;
 use crate::actor::request::cast::{CastNow, CastResult, held_by, send_local, wait_for_room};
 use crate::actor::request::delayed::{RETRY_PAUSE, may_pass};
 use crate::header::current;
+use crate::header::senders::Admitted;
 use crate::id::ActorId;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
@@ -137,9 +138,12 @@ impl AcceptedCast {
             let _room = wait_for_room(to, &located).await;
             return cast(to, message);
         };
+        let follows = matches!(to.to, To::Redirected(_));
         if self.is_stalled(cell.header.id)
             && cell.mailbox().waiting() < BEYOND_MAX
             && let Ok(token) = current::token_for_output()
+            && let admitted = Admitted::new(&cell.header)
+            && (admitted.is_some() || !follows)
         {
             let envelope = A::from_message(message);
             cell.send_beyond(Item::message(
@@ -152,7 +156,6 @@ impl AcceptedCast {
             return Ok(());
         }
         let deadline = Instant::now() + STALLED_AFTER;
-        let follows = matches!(to.to, To::Redirected(_));
         let sent = send_local(&located, cell, message, deadline, follows).await;
         if matches!(sent, Err(CastError::Full(_))) {
             self.note_stall(cell.header.id);

@@ -2,9 +2,9 @@
 //! a keyed actor also starts it.
 //!
 //! A cast gets no answer, so unlike a call it cannot be sent again to the next location. It is
-//! therefore sent only to an actor that is known to run. That is an actor in this process, an actor
-//! that was just found, or an actor that has been monitored since it was found. Any other cast is
-//! held, and later casts and calls wait behind it.
+//! therefore sent only while the ref is [admitted](crate::header::senders) by its actor, which on
+//! another node takes a [permit](super::cast_permit). Any other cast is held, and later casts and
+//! calls wait behind it.
 //!
 //! A held cast is given up when its actor is not found in time, but not because the mailbox is
 //! full.
@@ -20,16 +20,19 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep, timeout_at};
 use tracing::Span;
 
+use super::cast_permit::{CastPermit, Grant, PERMIT_REQUESTS_MAX};
 use super::raw_ref::{RawRef, To};
 use super::redirect::RedirectTarget;
 use super::unsent_casts::HeldCastGuard;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::cell::{ActorCell, refuse};
+use crate::actor::cell::refuse;
 use crate::actor::request::cast::CastResult;
 use crate::actor::request::{CastError, Refusal};
 use crate::actor::system::System;
-use crate::header::monitor::{MonitorId, Watcher};
+use crate::header::Header;
+use crate::header::own_casts::{self, OwnCastGuard};
+use crate::header::senders::Admitted;
 use crate::lease::fencing::FencingToken;
 use crate::runtime::erased::{BoxFuture, erased};
 use crate::runtime::lock::Mutex;
@@ -45,9 +48,6 @@ const SHARED_CASTS_MAX: usize = 65_536;
 const RESERVED_CASTS_MAX: usize = 16_384;
 /// The most casts in a short queue.
 const SHORT_QUEUE_MAX: u64 = 64;
-/// The most monitors that the refs with the same `CastLimits` set: a quarter of the monitors that a
-/// session allows. A ref without a monitor looks for its actor before each batch of casts.
-const SHARED_MONITORS_MAX: usize = 16_384;
 /// The longest time for which a cast waits for a location. It is longer than a fail-over takes.
 const HOLD_TIMEOUT: Duration = Duration::from_secs(30);
 /// A location counts as congested if it has no room for a cast that has already waited this long.
@@ -65,7 +65,8 @@ pub struct CastLimits {
     system: System,
     casts: Arc<Semaphore>,
     reserve: Arc<Semaphore>,
-    monitors: Arc<Semaphore>,
+    permit_requests: Arc<Semaphore>,
+    needs_location: bool,
 }
 
 impl CastLimits {
@@ -75,8 +76,17 @@ impl CastLimits {
             system,
             casts: Arc::new(Semaphore::new(SHARED_CASTS_MAX)),
             reserve: Arc::new(Semaphore::new(RESERVED_CASTS_MAX)),
-            monitors: Arc::new(Semaphore::new(SHARED_MONITORS_MAX)),
+            permit_requests: Arc::new(Semaphore::new(PERMIT_REQUESTS_MAX)),
+            needs_location: false,
         }
+    }
+
+    /// Makes a cast fail at once if its ref knows no location that can be reached, and holds no
+    /// earlier cast.
+    #[must_use]
+    pub fn needing_location(mut self) -> Self {
+        self.needs_location = true;
+        self
     }
 
     /// Reserves room for a cast that has `ahead` other casts before it in its queue.
@@ -129,7 +139,7 @@ struct Queue<A: Actor> {
     /// While this is set, new casts are refused, because a steady sender would keep the queue at
     /// its bound for ever.
     congested_at: Option<Instant>,
-    monitored: Option<Monitored<A>>,
+    permit: Option<CastPermit>,
 }
 
 enum Held<A: Actor> {
@@ -145,17 +155,20 @@ struct HeldCast<A: Actor> {
     held_at: Instant,
     _room: OwnedSemaphorePermit,
     _unsent: HeldCastGuard,
+    _own: Option<OwnCastGuard>,
 }
 
-/// The monitor of an actor on another node. The drop removes the monitor.
-struct Monitored<A: Actor> {
-    at: RawRef<A>,
-    id: MonitorId,
-    is_down: Arc<AtomicBool>,
+/// Keeps an actor from ending in order while one cast is sent to it.
+#[expect(dead_code, reason = "the fields are kept for their drops")]
+enum Admission<'a> {
+    Local(Admitted<&'a Header>),
+    Remote(Arc<Grant>),
 }
 
 /// The result of the task's last lookup.
 enum Found<A: Actor> {
+    /// The task has not looked yet, and may try the location that the ref knows.
+    Unasked,
     Nothing,
     At(RawRef<A>),
     /// The actor did not start. The number counts the casts that were waiting for that start, and
@@ -174,7 +187,7 @@ impl<A: Actor> HeldCasts<A> {
                 released: 0,
                 hurried: 0,
                 congested_at: None,
-                monitored: None,
+                permit: None,
             }),
             progress: Notify::new(),
             send_or_hold: Self::send_or_hold,
@@ -201,13 +214,27 @@ impl<A: Actor> HeldCasts<A> {
         send: SendCast<A>,
         token: FencingToken,
     ) -> CastResult<A> {
-        if let Some(at) = target.settled_location().filter(|at| self.may_send_to(at)) {
+        if let Some(at) = target.settled_location()
+            && let Some(_admission) = self.admission_if_first(&at)
+        {
             match send(&at, message, token) {
                 Err(CastError::Gone(back) | CastError::NodeDown(back)) => message = back,
                 sent => return sent,
             }
         }
-        if self.limits.system.is_shutting_down() {
+        let is_shutting_down = self.limits.system.is_shutting_down();
+        if self.limits.needs_location && self.is_empty() {
+            match target.present_location() {
+                None => return Err(CastError::Gone(message)),
+                // An unreachable location refuses the cast. A system that shuts down has no time
+                // left to ask for a permit.
+                Some(at) if !at.is_reachable() || is_shutting_down => {
+                    return send(&at, message, token);
+                }
+                Some(_) => {}
+            }
+        }
+        if is_shutting_down {
             return Err(CastError::Gone(message));
         }
         let queue = self.queue.lock();
@@ -226,6 +253,7 @@ impl<A: Actor> HeldCasts<A> {
             held_at: Instant::now(),
             _room: room,
             _unsent: self.limits.system.unsent_casts().add(),
+            _own: own_casts::note_held(),
         };
         self.hold(target, queue, Held::Cast(cast));
         Ok(())
@@ -304,14 +332,17 @@ impl<A: Actor> HeldCasts<A> {
         queue.hurried = queue.held;
     }
 
-    fn may_send_to(&self, at: &RawRef<A>) -> bool {
+    fn admission<'a>(&self, at: &'a RawRef<A>) -> Option<Admission<'a>> {
+        self.queue.lock().admission(at)
+    }
+
+    fn admission_if_first<'a>(&self, at: &'a RawRef<A>) -> Option<Admission<'a>> {
         let queue = self.queue.lock();
-        let is_watched = matches!(at.to, To::Local(_)) || queue.monitor_of(at).is_some();
-        queue.held == queue.released && is_watched && !queue.is_ending(at)
+        (queue.held == queue.released).then(|| queue.admission(at))?
     }
 
     async fn send_all(self: Arc<Self>, target: Arc<RedirectTarget<A>>, first: Held<A>) {
-        let (mut next, mut found) = (Some(first), Found::Nothing);
+        let (mut next, mut found) = (Some(first), Found::Unasked);
         while let Some(held) = next {
             let sent = match held {
                 Held::Cast(cast) => self.send_one(&target, cast, &mut found).await,
@@ -333,7 +364,9 @@ impl<A: Actor> HeldCasts<A> {
                     &refusal,
                 );
             }
-            next = self.queue.lock().release();
+            let returned;
+            (next, returned) = self.queue.lock().release();
+            drop(returned);
             self.progress.notify_waiters();
             tokio::task::coop::consume_budget().await;
         }
@@ -354,8 +387,9 @@ impl<A: Actor> HeldCasts<A> {
             }
             let at = match found {
                 Found::At(at) => &*at,
-                Found::Nothing | Found::Failure(0) => {
-                    let looked = timeout_at(deadline, self.find(target)).await;
+                Found::Unasked | Found::Nothing | Found::Failure(0) => {
+                    let is_first = matches!(found, Found::Unasked);
+                    let looked = timeout_at(deadline, self.find(target, is_first)).await;
                     *found = looked.unwrap_or(Found::Nothing);
                     continue;
                 }
@@ -364,12 +398,13 @@ impl<A: Actor> HeldCasts<A> {
                     return Err((message, Refusal::Gone));
                 }
             };
-            let sent = if self.queue.lock().is_ending(at) {
-                Err(CastError::Gone(message))
-            } else {
+            let sent = match self.admission(at) {
+                None => Err(CastError::Gone(message)),
                 // A panic of a hand-written encoder loses its message, and must not stop the queue.
-                let send = || cast.span.in_scope(|| (cast.send)(at, message, cast.token));
-                panics::caught(send).unwrap_or(Ok(()))
+                Some(_admission) => {
+                    let send = || cast.span.in_scope(|| (cast.send)(at, message, cast.token));
+                    panics::caught(send).unwrap_or(Ok(()))
+                }
             };
             message = match sent {
                 Ok(()) => return Ok(()),
@@ -389,30 +424,43 @@ impl<A: Actor> HeldCasts<A> {
         }
     }
 
-    /// Looks for the actor, and monitors it if it is on another node.
-    async fn find(&self, target: &Arc<RedirectTarget<A>>) -> Found<A> {
-        let Some(at) = target.look_again().await.raw else {
+    /// Looks for the actor, and asks it for a permit if it is on another node.
+    async fn find(&self, target: &Arc<RedirectTarget<A>>, is_first: bool) -> Found<A> {
+        let may_run = |at: &RawRef<A>| at.is_reachable() && !self.queue.lock().is_recalled(at);
+        let known = target
+            .settled_location()
+            .filter(|at| is_first && may_run(at));
+        let found = match known {
+            None => target.look_again().await.raw,
+            known => known,
+        };
+        let Some(at) = found else {
             return Found::Failure(1 + self.queue.lock().waiting.len());
         };
-        let room = Arc::clone(&self.limits.monitors).try_acquire_owned().ok();
-        let room = room.filter(|_| matches!(at.to, To::Remote(_)));
-        let monitored = room.map(|room| Monitored::new(at.clone(), room));
-        // A full session refuses the monitor at once, which says nothing of the actor.
-        let monitored = monitored.filter(|it| !it.is_down.load(Ordering::Relaxed));
-        let _outdated = std::mem::replace(&mut self.queue.lock().monitored, monitored);
+        let grant = self.queue.lock().permit_of(&at).and_then(CastPermit::grant);
+        if let (To::Remote(remote), None) = (&at.to, grant) {
+            let requests = &self.limits.permit_requests;
+            let asked = CastPermit::ask_until(remote, requests, Box::pin(target.moved_on()));
+            let Some(permit) = asked.await else {
+                return Found::Nothing;
+            };
+            let _outdated = self.queue.lock().permit.replace(permit);
+        }
         Found::At(at)
     }
 }
 
 impl<A: Actor> Queue<A> {
-    /// Notes that the task is done with its cast, and returns the next one.
-    fn release(&mut self) -> Option<Held<A>> {
+    /// Notes that the task is done with its cast, and returns the next one. After the last cast,
+    /// returns a permit that the ref may not keep.
+    fn release(&mut self) -> (Option<Held<A>>, Option<CastPermit>) {
         self.released += 1;
-        if self.waiting.is_empty() {
-            self.waiting.shrink_to_fit();
-            self.congested_at = None;
+        if let Some(next) = self.waiting.pop_front() {
+            return (Some(next), None);
         }
-        self.waiting.pop_front()
+        self.waiting.shrink_to_fit();
+        self.congested_at = None;
+        (None, self.permit.take_if(|it| !it.is_lasting()))
     }
 
     /// Returns the deadline of the cast that the task is sending.
@@ -421,42 +469,19 @@ impl<A: Actor> Queue<A> {
         congested_at.unwrap_or(held_at) + HOLD_TIMEOUT
     }
 
-    fn monitor_of(&self, at: &RawRef<A>) -> Option<&Monitored<A>> {
-        self.monitored.as_ref().filter(|it| it.at == *at)
+    fn permit_of(&self, at: &RawRef<A>) -> Option<&CastPermit> {
+        let is_for = |it: &&CastPermit| matches!(&at.to, To::Remote(at) if it.is_for(at));
+        self.permit.as_ref().filter(is_for)
     }
 
-    /// Returns whether the actor at this location is ending or has ended, so that a cast might be
-    /// accepted but never handled.
-    fn is_ending(&self, at: &RawRef<A>) -> bool {
-        if let To::Local(cell) = &at.to {
-            return is_stopping(cell);
+    fn is_recalled(&self, at: &RawRef<A>) -> bool {
+        self.permit_of(at).is_some_and(CastPermit::is_recalled)
+    }
+
+    fn admission<'a>(&self, at: &'a RawRef<A>) -> Option<Admission<'a>> {
+        match &at.to {
+            To::Local(cell) => Admitted::new(&cell.header).map(Admission::Local),
+            _ => self.permit_of(at)?.grant().map(Admission::Remote),
         }
-        self.monitor_of(at)
-            .is_some_and(|it| it.is_down.load(Ordering::Relaxed))
-    }
-}
-
-/// Returns whether an actor ends without a failure. After a failure the actor is restarted, and a
-/// cast can wait in its mailbox.
-pub(crate) fn is_stopping<A: Actor>(cell: &ActorCell<A>) -> bool {
-    let reason = cell.header.ending(cell.header.incarnation());
-    reason.is_some_and(|it| it.is_expected()) || cell.header.signals.has_shutdown()
-}
-
-impl<A: Actor> Monitored<A> {
-    fn new(at: RawRef<A>, room: OwnedSemaphorePermit) -> Self {
-        let (id, is_down) = (MonitorId::next(), Arc::new(AtomicBool::new(false)));
-        let flag = Arc::clone(&is_down);
-        at.monitor(Watcher::new(id, move |_| {
-            flag.store(true, Ordering::Relaxed);
-            drop(room);
-        }));
-        Self { at, id, is_down }
-    }
-}
-
-impl<A: Actor> Drop for Monitored<A> {
-    fn drop(&mut self) {
-        self.at.demonitor(self.id);
     }
 }

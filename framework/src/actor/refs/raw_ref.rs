@@ -20,6 +20,7 @@ use crate::header::exit::ExitReason;
 use crate::header::link::{Drainable, ExitError};
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::header::ref_name::RefName;
+use crate::header::senders::Admitted;
 use crate::header::signals::Signal;
 use crate::header::{HeaderRef, current};
 use crate::id::ActorId;
@@ -299,7 +300,13 @@ impl<A: Actor> RawRef<A> {
                 (Some(casts), _) if !casts.is_empty() => {
                     casts.cast(target, message, Self::send_message_as, token)
                 }
-                (_, Some(location)) => location.send_message_as(message, token),
+                (casts, Some(at)) => match (casts, &at.to) {
+                    (Some(_), To::Local(cell)) => match Admitted::new(&cell.header) {
+                        Some(_admitted) => at.send_message_as(message, token),
+                        None => Err(CastError::Gone(message)),
+                    },
+                    _ => at.send_message_as(message, token),
+                },
                 (_, None) => Err(CastError::Gone(message)),
             },
         }

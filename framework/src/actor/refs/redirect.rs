@@ -325,7 +325,8 @@ impl<A: Actor> Redirector<A> {
         self.0.has_many_actors.get_or_init(|| ());
     }
 
-    /// Lets casts [look for the actor](ActorRef::located_by) as calls do, and wait meanwhile.
+    /// Lets casts [look for the actor](ActorRef::located_by) as calls do, and wait meanwhile. They
+    /// also wait for the next instance of an actor that ends in order.
     #[doc(hidden)]
     pub fn hold_casts(&self, limits: &Arc<CastLimits>) {
         let make = || Arc::new(HeldCasts::new(Arc::clone(limits)));

@@ -17,9 +17,10 @@ use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::Item;
 use crate::actor::outputs;
-use crate::actor::refs::held_casts::{HeldCasts, RETRY_PAUSE, is_stopping};
+use crate::actor::refs::held_casts::{HeldCasts, RETRY_PAUSE};
 use crate::actor::refs::raw_ref::{RawRef, To, method_of};
 use crate::header::current;
+use crate::header::senders::Admitted;
 use crate::runtime::inline::{self, budget};
 use crate::runtime::log_limiter::LogLimiter;
 use crate::runtime::mailbox::MessageNode;
@@ -250,7 +251,8 @@ pub(crate) async fn send_local<A: Actor>(
     };
     // An incarnation that ends makes room by refusing its messages, and handles no more.
     let is_ending = located.incarnation != 0 && cell.header.ending(located.incarnation).is_some();
-    let is_ending = is_ending || (can_hold && is_stopping(cell));
+    let admitted = can_hold.then(|| Admitted::new(&cell.header));
+    let is_ending = is_ending || matches!(admitted, Some(None));
     if is_ending || cell.header.is_gone() || !located.may_reach(cell) {
         return Err(CastError::Gone(message));
     }

@@ -25,6 +25,7 @@ use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::schema::CallConversions;
 use crate::message::{ARCHIVE_BYTES_MAX, Body, EncodeError, FrameBuf};
+use crate::runtime::erased::BoxFuture;
 use crate::trace::TraceParent;
 
 /// The fields of a request that are sent before its arguments.
@@ -119,6 +120,21 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
 
     /// Drops a watcher that has not fired.
     fn demonitor(&self, target: u64, id: MonitorId);
+
+    /// Asks an actor for a [permit](crate::actor::refs::cast_permit), and waits for its answer. The
+    /// watcher fires when the permit is refused or recalled, or the session ends.
+    fn ask_for_permit(&self, _target: u64, watcher: Watcher) -> BoxFuture<'static, ()> {
+        watcher.fire(ExitReason::Gone);
+        Box::pin(async {})
+    }
+
+    /// Returns whether the session has so few monitors that a ref may keep one more permit.
+    fn has_room_for_permit(&self) -> bool {
+        false
+    }
+
+    /// Tells the actor that no further cast follows under this permit.
+    fn return_permit(&self, _id: MonitorId) {}
 
     /// Returns the node at the other end.
     fn node(&self) -> &NodeId;

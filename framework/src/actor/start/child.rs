@@ -356,7 +356,7 @@ impl<A: Actor> Child for ActorCell<A> {
     }
 
     fn signal(&self, signal: Signal) {
-        self.header.begin_shutdown_time(A::STOPPED);
+        self.header.begin_shutdown_time(signal, A::STOPPED);
         self.header.signal_from_parent(signal);
         self.notify();
     }

@@ -6,12 +6,13 @@
 //! session's reader. So only the reader delivers, and keeping the order needs no lock. Calls to an
 //! actor that is being [opened by its key](by_key) wait in the same way.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
+use super::behind_casts::BehindCasts;
 use super::open_session::OpenSession;
 use super::schemas::{self, PeerSchemas};
 use crate::actor::request::guard::{GuardedPeer, UntrustedSender};
@@ -19,8 +20,10 @@ use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId,
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{Failure, Refusal, probe};
 use crate::actor::system::System;
+use crate::header::HeaderRef;
 use crate::header::exit::ExitReason;
 use crate::header::monitor::Watcher;
+use crate::header::senders::Admitted;
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
 use crate::message::schema::CallConversions;
@@ -66,9 +69,7 @@ pub(super) struct Delivery {
     promises: Promises,
     /// One task for each backlog, and for each open promise.
     waits: JoinSet<FoundRoom>,
-    /// The `Down`s that wait behind parked casts, by recipient. Their number is bounded: each comes
-    /// from a monitor of the session, and a stuck recipient sets no new monitors.
-    downs: BTreeMap<u64, VecDeque<(i64, Watcher, ExitReason)>>,
+    behind_casts: BehindCasts,
     has_parked: bool,
     refused: RefusedCasts,
     dead_letters: LogLimiter,
@@ -100,7 +101,7 @@ impl Delivery {
             recipients,
             promises: Promises::default(),
             waits,
-            downs: BTreeMap::new(),
+            behind_casts: BehindCasts::default(),
             has_parked: false,
             refused: RefusedCasts::default(),
             dead_letters: LogLimiter::new(),
@@ -188,29 +189,12 @@ impl Delivery {
     /// Fires a monitor, but only after the casts that are parked for the watching actor, because
     /// the actor that has ended may have sent those casts.
     pub(super) fn handle_down(&mut self, watcher: Watcher, reason: ExitReason) {
-        if let Some(target) = watcher.recipient
-            && let Some(place) = self.backlogs.place_behind_casts(target)
-        {
-            let downs = self.downs.entry(target).or_default();
-            return downs.push_back((place, watcher, reason));
-        }
-        watcher.fire(reason);
+        self.behind_casts.add_down(&self.backlogs, watcher, reason);
     }
 
-    /// Delivers each `Down` for this actor once the casts that arrived before it have left the
-    /// backlog.
-    fn fire_downs(&mut self, target: u64) {
-        let Some(mut downs) = self.downs.remove(&target) else {
-            return;
-        };
-        while let Some((_, watcher, reason)) =
-            downs.pop_front_if(|(place, ..)| self.backlogs.has_reached(target, *place))
-        {
-            watcher.fire(reason);
-        }
-        if !downs.is_empty() {
-            self.downs.insert(target, downs);
-        }
+    /// Drops a sender that has returned its permit, once its parked casts are in the mailbox.
+    pub(super) fn release_sender(&mut self, target: u64, sender: Admitted<HeaderRef>) {
+        self.behind_casts.add_sender(&self.backlogs, target, sender);
     }
 
     /// Lets go of the actor of the last request, which may have ended.
@@ -267,7 +251,7 @@ impl Delivery {
             let Some((head, archive)) = self.backlogs.first(now, target) else {
                 self.backlogs.end(target);
                 self.recipients.remove(&target);
-                return self.fire_downs(target);
+                return self.behind_casts.advance(&self.backlogs, target);
             };
             let body = Body::from_buf(archive);
             let delivered = match head.timeout {
@@ -287,7 +271,7 @@ impl Delivery {
             }
             self.backlogs.pop(now, target);
         }
-        self.fire_downs(target);
+        self.behind_casts.advance(&self.backlogs, target);
         self.wait_for_room(to);
     }
 
@@ -326,7 +310,7 @@ impl Delivery {
                 self.backlogs.pop(now, target);
             }
             self.backlogs.end(target);
-            self.fire_downs(target);
+            self.behind_casts.advance(&self.backlogs, target);
         }
         // Discards the credit for these messages, so that the peer is not invited to send more.
         self.backlogs.take_credits();
@@ -344,6 +328,10 @@ impl Delivery {
         let Some(mut kept) = kept.flatten() else {
             return self.refuse_backlogs(&Refusal::Full);
         };
+        // The permits have ended with the session, but the actors must still wait for these casts.
+        for (target, to) in self.recipients.clone() {
+            self.release_sender(target, Admitted::late(to.to_header()));
+        }
         tokio::spawn(erased(system.receiving(async move {
             while let Some(found) = self.next_room().await {
                 let FoundRoom::Mailbox(to, room) = found else {

@@ -7,7 +7,9 @@ use tokio::sync::oneshot;
 
 use super::session_link::SessionLink;
 use crate::actor::request::node_link::{Endpoint, ReplySender};
+use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
+use crate::header::senders::Admitted;
 use crate::remote::protocol::session::Handles;
 use crate::remote::wire::frame::Outcome;
 
@@ -31,6 +33,8 @@ pub(crate) struct LinkedWatcher {
 pub(crate) struct PeerWatch {
     pub(crate) endpoint: Arc<dyn Endpoint>,
     pub(crate) id: MonitorId,
+    /// Set if the monitor is a permit to cast.
+    pub(super) sender: Option<Admitted<HeaderRef>>,
 }
 
 impl std::fmt::Debug for LinkedWatcher {

@@ -9,13 +9,16 @@
 //! reader, writer               the two tasks
 //! open_session, session_link   the parts of a session that refs share with these tasks
 //! handles                      the types of the callers and watchers that a `Session` stores
+//! watches                      the peer's monitors, and its permits to cast
 //! delivery, ended_sessions     requests on their way to mailboxes, also after a session's end
+//! behind_casts                 the `Down`s and permits that wait behind such requests
 //! guarded                      checks the requests of a peer with limited rights
 //! schemas                      the signatures of methods, which the two ends tell each other
 //! busy_poll                    whether a reader polls before its thread sleeps             (pure)
 //! large_writes                 when the send buffers that a large write has grown are freed
 //! ```
 
+mod behind_casts;
 pub(super) mod busy_poll;
 pub(super) mod delivery;
 pub(super) mod ended_sessions;
@@ -26,7 +29,8 @@ pub(super) mod open_session;
 pub(super) mod reader;
 pub(super) mod schemas;
 pub(super) mod session_link;
-pub(super) mod writer;
+pub(super) mod watches;
+mod writer;
 
 use std::io;
 use std::sync::Arc;

@@ -12,13 +12,12 @@ use tokio::io::{AsyncReadExt, ReadHalf};
 
 use super::busy_poll::BusyPoll;
 use super::delivery::Delivery;
-use super::handles::PeerWatch;
 use super::open_session::OpenSession;
+use super::watches;
 use crate::actor::request::node_link::{Answer as _, ReplySender};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
-use crate::header::monitor::{MonitorId, Watcher};
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
 use crate::remote::protocol::action::{Action, Pulse};
@@ -260,8 +259,20 @@ impl Reader {
                 name,
                 actor,
             } => self.resolve(lookup, &name, &actor),
-            Action::Watch { monitor, target } => self.watch(monitor, target),
-            Action::Unwatch { watch } => watch.endpoint.demonitor(watch.id),
+            Action::Watch {
+                monitor,
+                target,
+                is_permit,
+            } => {
+                watches::watch(&self.session, &self.system, (monitor, target), is_permit);
+            }
+            Action::Unwatch { watch } => {
+                watch.endpoint.demonitor(watch.id);
+                if let Some(sender) = watch.sender {
+                    self.delivery
+                        .release_sender(watch.endpoint.number(), sender);
+                }
+            }
             Action::Reply {
                 caller,
                 head,
@@ -304,27 +315,6 @@ impl Reader {
             target,
             outcome: Outcome { code, detail },
         });
-    }
-
-    fn watch(&self, monitor: u64, target: u64) {
-        let (to, peer) = (self.system.nodes().exported(target), self.session.guarded());
-        let Some(to) = to.filter(|to| peer.is_none_or(|it| it.may_monitor(&**to))) else {
-            let outcome = convert::outcome(&ExitReason::Gone);
-            return self.session.send_frame(&Frame::Down { monitor, outcome });
-        };
-        let id = MonitorId::next();
-        let watch = PeerWatch {
-            endpoint: Arc::clone(&to),
-            id,
-        };
-        if self.session.session().watching(monitor, watch).is_ok() {
-            let session = Arc::downgrade(&self.session);
-            to.monitor(Watcher::new(id, move |reason| {
-                if let Some(session) = session.upgrade() {
-                    session.send_down(monitor, &reason);
-                }
-            }));
-        }
     }
 }
 

@@ -7,6 +7,8 @@ use std::any::Any;
 use std::future::poll_fn;
 use std::sync::{Arc, Weak};
 
+use tokio::sync::oneshot;
+
 use super::handles::LinkedWatcher;
 use super::open_session::{Head, OpenSession};
 use super::schemas::Announced;
@@ -19,7 +21,8 @@ use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
 use crate::remote::CloseReason;
 use crate::remote::protocol::session::NotEntered;
-use crate::remote::wire::frame::RequestHead;
+use crate::remote::wire::frame::{Frame, RequestHead};
+use crate::runtime::erased::BoxFuture;
 use crate::trace;
 
 /// A reference-counted handle on a session. Dropping the last handle closes the session.
@@ -41,6 +44,30 @@ impl SessionLink {
 
     pub(crate) fn session(&self) -> &Arc<OpenSession> {
         &self.session
+    }
+
+    /// Returns the number of a monitor, and its watcher with a handle on the session.
+    fn linked(&self, watcher: Watcher) -> (u64, LinkedWatcher) {
+        let (number, link) = (watcher.id().as_u64(), self.this.upgrade());
+        (
+            number,
+            LinkedWatcher {
+                watcher,
+                _link: link,
+            },
+        )
+    }
+
+    /// Sends the frames of a monitor, or fires its watcher if the session has not taken it.
+    fn send_monitor<const N: usize>(
+        &self,
+        entered: Result<[Frame; N], (NotEntered, LinkedWatcher)>,
+    ) {
+        match entered {
+            Ok(frames) => frames.iter().for_each(|it| self.session.send_frame(it)),
+            Err((NotEntered::Full, linked)) => linked.watcher.fire(ExitReason::MonitorsFull),
+            Err((NotEntered::Closed, linked)) => linked.watcher.fire(ExitReason::NodeDown),
+        }
     }
 }
 
@@ -126,23 +153,35 @@ impl NodeLink for SessionLink {
     }
 
     fn monitor(&self, target: u64, watcher: Watcher) {
-        let linked = LinkedWatcher {
-            watcher,
-            _link: self.this.upgrade(),
-        };
-        let number = linked.watcher.id().as_u64();
+        let (number, linked) = self.linked(watcher);
         let entered = self.session.session().monitor(number, target, linked);
-        match entered {
-            Ok(frame) => self.session.send_frame(&frame),
-            Err((NotEntered::Full, linked)) => linked.watcher.fire(ExitReason::MonitorsFull),
-            Err((NotEntered::Closed, linked)) => linked.watcher.fire(ExitReason::NodeDown),
-        }
+        self.send_monitor(entered.map(|frame| [frame]));
     }
 
     fn demonitor(&self, _target: u64, id: MonitorId) {
         let removed = self.session.session().demonitor(id.as_u64());
         if let Some((_, frame)) = removed {
             self.session.send_frame(&frame);
+        }
+    }
+
+    fn ask_for_permit(&self, target: u64, watcher: Watcher) -> BoxFuture<'static, ()> {
+        let ((number, linked), (seeker, answer)) = (self.linked(watcher), oneshot::channel());
+        let entered = (self.session.session()).ask_for_permit(number, target, linked, seeker);
+        self.send_monitor(entered);
+        Box::pin(async { drop(answer.await) })
+    }
+
+    fn has_room_for_permit(&self) -> bool {
+        self.session.session().has_room_for_permit()
+    }
+
+    fn return_permit(&self, id: MonitorId) {
+        let monitor = id.as_u64();
+        // The frame is sent after a `Down` too, because the actor waits for it.
+        let _removed = self.session.session().demonitor(monitor);
+        if self.session.is_open() {
+            self.session.send_frame(&Frame::Demonitor { monitor });
         }
     }
 

@@ -135,6 +135,8 @@ pub enum Action<H: Handles> {
         monitor: u64,
         /// The actor's number.
         target: u64,
+        /// Whether the monitor is a permit to cast (rule W63). Its watch outlasts its `Down`.
+        is_permit: bool,
     },
     /// End a watch.
     Unwatch {
@@ -159,7 +161,7 @@ pub enum Action<H: Handles> {
     },
     /// Report a cast that was not handled.
     DeadLetter(Refused),
-    /// Give a lookup its answer.
+    /// Give a lookup, or a request for a permit, its answer.
     Found {
         /// Waits for the answer.
         seeker: H::Seeker,
@@ -195,7 +197,7 @@ pub enum Pulse {
 pub struct Leftovers<H: Handles> {
     /// Calls without a reply.
     pub callers: Vec<H::Caller>,
-    /// Lookups without an answer.
+    /// Lookups and requests for permits without an answer.
     pub seekers: Vec<H::Seeker>,
     /// Local watchers of the peer's actors.
     pub watchers: Vec<H::Watcher>,

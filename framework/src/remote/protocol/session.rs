@@ -40,7 +40,7 @@ pub const MONITORS_MAX: usize = 65_536;
 pub trait Handles {
     /// Waits for a call's reply.
     type Caller;
-    /// Waits for a lookup's answer.
+    /// Waits for the answer to a lookup, or to a request for a permit.
     type Seeker;
     /// Watches an actor of the peer.
     type Watcher;
@@ -88,6 +88,8 @@ pub struct Session<H: Handles> {
     last_number: u64,
     callers: NumberMap<H::Caller>,
     seekers: HashMap<u64, H::Seeker>,
+    /// The requests for permits with their targets, by the numbers of their pings.
+    permit_seekers: HashMap<u64, (H::Seeker, u64)>,
     watchers: HashMap<u64, H::Watcher>,
     watches: HashMap<u64, H::Watch>,
 }
@@ -102,6 +104,7 @@ impl<H: Handles> Session<H> {
             last_number: 0,
             callers: NumberMap::default(),
             seekers: HashMap::new(),
+            permit_seekers: HashMap::new(),
             watchers: HashMap::new(),
             watches: HashMap::new(),
         }
@@ -173,7 +176,42 @@ impl<H: Handles> Session<H> {
             return Err((why, watcher));
         }
         self.watchers.insert(monitor, watcher);
-        Ok(Frame::Monitor { monitor, target })
+        Ok(Frame::Monitor {
+            monitor,
+            target,
+            is_permit: false,
+        })
+    }
+
+    /// Enters a monitor that is a permit to cast (rule W63). Send the frames next. `seeker` is
+    /// answered when the peer has read them, and so after the `Down` of a refusal.
+    ///
+    /// # Errors
+    /// As for [`monitor`](Self::monitor).
+    pub(crate) fn ask_for_permit(
+        &mut self,
+        monitor: u64,
+        target: u64,
+        watcher: H::Watcher,
+        seeker: H::Seeker,
+    ) -> Result<[Frame; 2], (NotEntered, H::Watcher)> {
+        self.monitor(monitor, target, watcher)?;
+        let nonce = self.number();
+        self.permit_seekers.insert(nonce, (seeker, target));
+        Ok([
+            Frame::Monitor {
+                monitor,
+                target,
+                is_permit: true,
+            },
+            Frame::Ping { nonce },
+        ])
+    }
+
+    /// Returns whether less than a quarter of the monitors are set. Permits are kept only then, to
+    /// leave the rest to the program.
+    pub(crate) fn has_room_for_permit(&self) -> bool {
+        self.watchers.len() < MONITORS_MAX / 4
     }
 
     /// Removes a monitor. Returns its watcher and the frame to send next, or `None` when the `Down`
@@ -274,7 +312,11 @@ impl<H: Handles> Session<H> {
                     None => self.was_numbered(lookup, "an answer to a lookup that was never made"),
                 }
             }
-            Frame::Monitor { monitor, target } => self.on_monitor(monitor, target),
+            Frame::Monitor {
+                monitor,
+                target,
+                is_permit,
+            } => self.on_monitor(monitor, target, is_permit),
             Frame::Demonitor { monitor } => match self.watches.remove(&monitor) {
                 Some(watch) => Action::Unwatch { watch },
                 None => Action::None, // The `Demonitor` crossed the `Down` on the way.
@@ -287,12 +329,7 @@ impl<H: Handles> Session<H> {
                 self.liveness.handle_ping();
                 Action::Send(Frame::Pong { nonce })
             }
-            Frame::Pong { nonce } => match self.last_ping.take_if(|(ping, _)| *ping == nonce) {
-                Some((_, at)) => {
-                    Action::RoundTrip(self.liveness.heard_at().saturating_duration_since(at))
-                }
-                None => Action::None,
-            },
+            Frame::Pong { nonce } => self.on_pong(nonce),
             Frame::Goodbye { outcome } => Action::Close(CloseReason::Goodbye(outcome)),
             Frame::Hello { .. } => {
                 Action::Close(CloseReason::Violation("a hello within a session"))
@@ -362,6 +399,7 @@ impl<H: Handles> Session<H> {
                 .collect(),
             seekers: in_order(&mut self.seekers)
                 .map(|(_, seeker)| seeker)
+                .chain(in_order(&mut self.permit_seekers).map(|(_, (seeker, _))| seeker))
                 .collect(),
             watchers: in_order(&mut self.watchers)
                 .map(|(_, watcher)| watcher)
@@ -382,12 +420,29 @@ impl<H: Handles> Session<H> {
         }
     }
 
-    fn on_monitor(&mut self, monitor: u64, target: u64) -> Action<H> {
+    fn on_pong(&mut self, nonce: u64) -> Action<H> {
+        if let Some((seeker, target)) = self.permit_seekers.remove(&nonce) {
+            let answer = Ok(target);
+            return Action::Found { seeker, answer };
+        }
+        match self.last_ping.take_if(|(ping, _)| *ping == nonce) {
+            Some((_, at)) => {
+                Action::RoundTrip(self.liveness.heard_at().saturating_duration_since(at))
+            }
+            None => Action::None,
+        }
+    }
+
+    fn on_monitor(&mut self, monitor: u64, target: u64, is_permit: bool) -> Action<H> {
         if self.watches.contains_key(&monitor) {
             return Action::Close(CloseReason::Violation("two monitors of one number"));
         }
         if self.watches.len() < MONITORS_MAX {
-            return Action::Watch { monitor, target };
+            return Action::Watch {
+                monitor,
+                target,
+                is_permit,
+            };
         }
         // Rule W31. No violation: a `Demonitor` that makes room may still be on its way.
         let outcome = Outcome {

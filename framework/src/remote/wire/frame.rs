@@ -173,8 +173,13 @@ pub enum Frame {
     Reply { head: Reply, archive: Bytes },
     /// A call or a cast that was not handled, or ended without a reply.
     Refusal(Refused),
-    /// Asks for a `Down` when the target's present incarnation ends.
-    Monitor { monitor: u64, target: u64 },
+    /// Asks for a `Down` when the target's present incarnation ends. With `is_permit`, also asks
+    /// the target to wait for the sender's casts before it ends in order.
+    Monitor {
+        monitor: u64,
+        target: u64,
+        is_permit: bool,
+    },
     /// Withdraws a monitor.
     Demonitor { monitor: u64 },
     /// The monitored actor ended.
@@ -287,6 +292,7 @@ impl Frame {
             Kind::Monitor => Self::Monitor {
                 monitor: u64_at(body, 0),
                 target: u64_at(body, 8),
+                is_permit: body.get(16) == Some(&1),
             },
             Kind::Demonitor => Self::Demonitor {
                 monitor: u64_at(body, 0),
@@ -364,8 +370,13 @@ impl Frame {
                 put_text(&mut body, outcome);
                 Kind::Refusal
             }
-            Self::Monitor { monitor, target } => {
+            Self::Monitor {
+                monitor,
+                target,
+                is_permit,
+            } => {
                 put(&mut body, &[*monitor, *target]);
+                body.extend(is_permit.then_some(1));
                 Kind::Monitor
             }
             Self::Demonitor { monitor } => {

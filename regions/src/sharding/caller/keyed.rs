@@ -90,8 +90,14 @@ impl<A: Actor> KeyedActors<A> {
 
     /// Lets a cast start its actor.
     pub(crate) fn started_by_casts(self) -> Self {
-        if let Ok(places) = &self.places {
-            places.values().for_each(KeyedName::hold_casts);
+        self.holding_casts(CastLimits::new)
+    }
+
+    /// Lets casts wait for their actors. Each place has its own limits on waiting casts, so that a
+    /// lost region does not cause casts to other places to be refused.
+    pub(crate) fn holding_casts(self, limits: fn(System) -> CastLimits) -> Self {
+        for name in self.places.iter().flat_map(|places| places.values()) {
+            (name.cast_limits).get_or_init(|| Arc::new(limits(name.system.clone())));
         }
         self
     }
@@ -150,9 +156,8 @@ impl<A: Actor> KeyedActors<A> {
     ///
     /// - The start fails, the actor is not found within 30 s, or the cast is too long for another
     ///   node. `#[undelivered]` gets it on this node.
-    /// - The actor ends, also by idleness, while the cast is on its way or in the mailbox. This
-    ///   node hears of an end on another node half a round trip after the actor's `#[stopped]`.
-    /// - The mailbox stays full, and one of the two nodes has a release without flow control.
+    /// - The actor fails or stops itself while the cast is on its way or in the mailbox, or its
+    ///   `shutdown` time ends before it has come to the cast.
     /// - One of the two nodes ends, or their connection is lost.
     ///
     /// [`ActorRef::send`] works only for actors of this process, and does not start a keyed actor.
@@ -196,13 +201,6 @@ impl KeyedName {
         });
         keyed.names.follow_marks(&keyed);
         keyed
-    }
-
-    /// Lets casts wait for their actors. Each place has its own limits on waiting casts, so that a
-    /// lost region does not cause casts to other places to be refused.
-    fn hold_casts(self: &Arc<Self>) {
-        let limits = || Arc::new(CastLimits::new(self.system.clone()));
-        self.cast_limits.get_or_init(limits);
     }
 
     /// Returns the redirector of the ref to a key's actor, which has the type of this name.

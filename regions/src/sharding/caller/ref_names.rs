@@ -61,6 +61,7 @@ impl RefNames {
 
     /// Names the ref of a singleton, and lets the system decode refs with that name.
     pub(crate) fn follow_singleton<A: Actor>(&self, system: &System, host: &Arc<HostedSingleton>) {
+        host.hold_casts::<A>();
         self.give_to_singleton(&host.actor::<A>());
         self.follow(system, host, |host, key| {
             key.is_empty().then(|| host.actor::<A>())

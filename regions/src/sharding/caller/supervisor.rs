@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use futures_util::future::join_all;
 use quorate::durable::{SaveError, StoredState};
-use quorate::host::{PrivateText, admit_request};
+use quorate::host::{CastLimits, PrivateText, admit_request};
 use quorate::message::Storable;
 use quorate::{Actor, ActorRef, CallError, ExitReason};
 
@@ -70,6 +70,7 @@ pub struct ClusterSupervisor<A: Actor, T> {
 
 impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
     pub(crate) fn new(children: KeyedActors<A>) -> Self {
+        let children = children.holding_casts(|it| CastLimits::new(it).needing_location());
         let arguments = PhantomData;
         Self {
             children,
@@ -184,6 +185,8 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
             return Err(StopChildError::UnsavedTurn);
         }
         let name = self.registered().map_err(StopChildError::InDoubt)?;
+        // The stop must not overtake an earlier cast.
+        name.find::<A>(id).flush_casts().await;
         let (shard, shape) = (name.shard(id), StoredState::shape_of::<T>());
         let stop = |timeout| {
             shard

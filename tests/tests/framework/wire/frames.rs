@@ -65,6 +65,12 @@ fn one_frame_of_each_kind() -> Vec<Frame> {
         Frame::Monitor {
             monitor: 9,
             target: 1,
+            is_permit: false,
+        },
+        Frame::Monitor {
+            monitor: 10,
+            target: 1,
+            is_permit: true,
         },
         Frame::Demonitor { monitor: 9 },
         Frame::Down {

@@ -334,6 +334,7 @@ async fn a_monitor_of_an_unknown_actor_is_down_at_once() {
     peer.send(&Frame::Monitor {
         monitor: 5,
         target: 12345,
+        is_permit: false,
     })
     .await;
     let outcome = Outcome {

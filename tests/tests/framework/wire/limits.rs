@@ -325,6 +325,7 @@ fn a_peer_beyond_its_monitors_is_told_so_and_keeps_its_session() {
     let action = session.handle_frame(Frame::Monitor {
         monitor: 0,
         target: 1,
+        is_permit: false,
     });
     let Action::Send(Frame::Down {
         monitor: 0,

@@ -116,7 +116,9 @@ impl End {
                         .expect("room");
                 }
             }
-            Action::Watch { monitor, target } => {
+            Action::Watch {
+                monitor, target, ..
+            } => {
                 self.session.watching(monitor, "watch").expect("open");
                 self.actions.push(format!("watch {target}"));
             }

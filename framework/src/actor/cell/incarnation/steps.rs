@@ -11,6 +11,7 @@ use tracing::Span;
 
 use super::Runner;
 use super::hooks::Next;
+use super::idle_end::{IdleEnd, check_idle_end, poll_timers};
 use super::timers::{Due, Timers};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
@@ -20,7 +21,6 @@ use crate::actor::context::{AfterSave, Context as ActorContext};
 use crate::actor::request::Refusal;
 use crate::durable::once;
 use crate::header::exit::ExitReason;
-use crate::header::open_work::WorkKind;
 use crate::header::signals::Signal;
 use crate::lease::fencing::FencingToken;
 use crate::lease::freeze::Freeze;
@@ -102,30 +102,24 @@ impl<A: Actor> Runner<'_, A> {
         is_stopping: bool,
         task: &mut Context<'_>,
     ) -> Result<bool, Leave<A>> {
-        let is_evicted = self.header.is_evicted()
-            && !is_stopping
-            && !cx.any().has_open_work()
-            && !self.header.has_open(WorkKind::Task);
-        let next = match timers.poll(!self.cell.mailbox().is_empty(inbox), is_evicted, task) {
-            None => {
-                self.header.decline_eviction();
-                return Ok(false);
-            }
+        let mailbox = self.cell.mailbox();
+        let has_messages = !mailbox.is_empty(inbox);
+        let next = match poll_timers(timers, cx.any(), has_messages, is_stopping, task) {
+            None => return Ok(false),
             Some(Due::Tick(index)) => Next::Tick(index),
             Some(Due::Reminder) => Next::Reminder,
             Some(Due::Stop) if cx.pipeline().is_some_and(|it| !it.may_begin(false)) => {
                 timers.end_idle();
                 Next::Gate { is_message: false }
             }
-            Some(Due::Stop)
-                if is_stopping
-                    || cx.any().has_open_work()
-                    || (!is_evicted && cx.any().awaits_delayed_cast()) =>
-            {
-                timers.put_off_stop();
-                return Ok(true);
+            Some(Due::Stop) => {
+                let has_messages = &mut || !mailbox.is_empty(inbox);
+                match check_idle_end(timers, cx.any(), has_messages, is_stopping, task) {
+                    IdleEnd::Now => Next::Idle,
+                    IdleEnd::AfterSenders => return Ok(false),
+                    IdleEnd::PutOff => return Ok(true),
+                }
             }
-            Some(Due::Stop) => Next::Idle,
             Some(Due::Hibernate) => {
                 Mailbox::<Item<A>>::trim();
                 return Ok(true);

@@ -93,7 +93,7 @@ async fn run_stopped(header: &Header, hook: PooledFuture<'_, ()>) {
 }
 
 /// Ends the tasks, threads and children of an actor. After a normal stop, also gives its outbox a
-/// moment to deliver durable messages of earlier incarnations.
+/// moment to deliver durable messages of earlier incarnations. Then waits for its held casts.
 async fn end_work(mut cx: AnyContext<'_>, reason: &ExitReason) {
     let runner = CodeRunner {
         header: cx.header(),
@@ -101,6 +101,13 @@ async fn end_work(mut cx: AnyContext<'_>, reason: &ExitReason) {
     cx.end_dependents().await;
     if *reason == ExitReason::Normal && cx.durable().is_some() {
         drop(Box::pin(runner.run(cx.catch_up_sends(), Signal::LeaseExpired)).await);
+    }
+    if runner.header.awaits_own_casts() {
+        drop(
+            runner
+                .run(runner.header.own_casts_sent(), Signal::LeaseExpired)
+                .await,
+        );
     }
 }
 

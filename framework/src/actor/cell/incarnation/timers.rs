@@ -50,17 +50,23 @@ impl Timers {
     #[inline]
     pub(super) fn new<A: Actor>(idle: IdleTimes, header: &Header) -> Option<Box<Self>> {
         let is_needed = !A::TICKS.is_empty() || idle.hibernate.or(idle.stop).is_some();
-        is_needed.then(|| {
-            let mut stop = Idle::new(idle.stop);
-            if header.lease().is_some() {
-                stop.deadline = stop.after.map(|it| Instant::now() + it.max(FIRST_IDLE_MIN));
-            }
-            Box::new(Self {
-                ticks: Ticks::new(A::TICKS),
-                hibernate: Idle::new(idle.hibernate),
-                stop,
-                ..Self::default()
-            })
+        if is_needed {
+            return Some(Self::boxed(A::TICKS, idle, header));
+        }
+        None
+    }
+
+    #[allow(clippy::unnecessary_box_returns, reason = "the actor keeps the box")]
+    fn boxed(ticks: &[Duration], idle: IdleTimes, header: &Header) -> Box<Self> {
+        let mut stop = Idle::new(idle.stop);
+        if header.lease().is_some() {
+            stop.deadline = stop.after.map(|it| Instant::now() + it.max(FIRST_IDLE_MIN));
+        }
+        Box::new(Self {
+            ticks: Ticks::new(ticks),
+            hibernate: Idle::new(idle.hibernate),
+            stop,
+            ..Self::default()
         })
     }
 
@@ -137,6 +143,11 @@ impl Timers {
             .stop
             .after
             .map(|it| Instant::now() + it.max(Duration::from_millis(10)));
+    }
+
+    /// Makes the next poll return `Stop` again, unless a message comes first.
+    pub(super) fn keep_stop_due(&mut self) {
+        self.stop.is_over = false;
     }
 
     /// Starts the idle time again after an inline call, which the loop does not see.

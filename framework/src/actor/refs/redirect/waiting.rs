@@ -104,9 +104,10 @@ impl<A: Actor> RedirectTarget<A> {
         })
     }
 
-    /// Waits for a location that is newer than the present one, or for a failure.
+    /// Waits for a location that is newer than the present one, or for a failure. A ref that cannot
+    /// look for its actor gets its present location again, because the actor may restart there.
     pub(crate) async fn look_again(self: &Arc<Self>) -> Located<A> {
-        let known = self.location.borrow().version;
+        let known = (self.locate.as_ref()).map_or(0, |_| self.location.borrow().version);
         self.next(known, Waiter::Cast).await
     }
 
