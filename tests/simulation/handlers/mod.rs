@@ -6,8 +6,10 @@
 //! - `combinations`: each script once, without other faults.
 //! - `sweep`: random scripts in a cluster under all faults, and planted faults that it must find.
 //! - `stuck`, `ends`: directed scenarios for messages that keep failing, and for ends of actors.
+//! - `casts`: casts that cross an orderly end of their actor.
 //! - `other_keys`: directed scenarios for requests that delete or start another actor.
 
+mod casts;
 mod combinations;
 mod ends;
 mod model;

@@ -197,9 +197,9 @@ async fn scripts() -> Outcome {
 /// Fills the mailboxes with casts, and then ends actors in order while other scripts arrive. No
 /// script fails its actor, so each one counts exactly as the model says.
 async fn orderly_ends() -> Outcome {
-    // An eviction comes at any moment, and so may cross a cast from another node.
-    let (sizes, actors_max) = one_of(&[(&[3][..], 1_000), (&[1, 1, 1], 1_000), (&[1], 2)]);
-    let game = Game::start(sizes, actors_max).await?;
+    let sizes = one_of(&[&[1][..], &[3], &[1, 1, 1], &[1, 1, 1]]);
+    let game = Game::start(sizes, one_of(&[2, 1_000])).await?;
+    set_distances(&game.cluster, &REGIONS[..sizes.len()]);
     IS_SLOW.set(true);
     let harmless = |way| Script {
         way,
@@ -219,10 +219,18 @@ async fn orderly_ends() -> Outcome {
             game.players([number]).await[0].echo().await?.ok();
         }
         join_all((0..50).map(|_| game.send_new(harmless(Way::Cast)))).await;
-        // The casts must have reached their actors, which do not wait for later ones.
-        tokio::time::sleep(Duration::from_millis(100)).await;
-        let ways = [Way::Call, Way::Once, Way::Reminder, Way::Durable];
-        let others = (0..12).map(|_| game.send_new(harmless(one_of(&ways))));
+        let ways = [
+            Way::Call,
+            Way::Cast,
+            Way::Cast,
+            Way::Once,
+            Way::Reminder,
+            Way::Durable,
+        ];
+        let others = (0..16).map(async |_| {
+            tokio::time::sleep(Duration::from_millis(random_below(100))).await;
+            game.send_new(harmless(one_of(&ways))).await;
+        });
         tokio::join!(end_in_order(&game.cluster), join_all(others)).0?;
         game.cluster.settle().await?;
     }
