@@ -7,12 +7,16 @@
 //!
 //! An actor that ends in order *recalls* the permits, and handles casts until no sender is left. It
 //! is then *closed*, and admits no sender, so later casts wait for its next instance.
+//!
+//! A sender may also move while its casts wait in the mailbox. The actor still handles them, unless
+//! it has handled a message of a later holder of the sender's lease.
 
 use std::ops::Deref;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::task::{Context, Waker};
 
 use super::Header;
+use crate::lease::fencing::{FencingTable, FencingToken};
 use crate::mutations::ActorMutation;
 use crate::runtime::sync::Mutex;
 
@@ -29,6 +33,8 @@ pub(super) struct Senders {
     /// and all accesses are sequentially consistent, so an actor without senders sees those casts.
     state: AtomicU32,
     waiter: Mutex<Option<Waker>>,
+    /// The highest token of each lease whose messages the actor has taken, ordered by lease.
+    tokens: Mutex<Vec<FencingToken>>,
 }
 
 /// Counts as a sender of the actor with this header until it is dropped.
@@ -60,6 +66,17 @@ impl Senders {
         self.state.fetch_and(!CLOSED, Ordering::SeqCst);
     }
 
+    /// Records a token. Returns false if the actor has taken a message with a higher epoch.
+    fn note_token(&self, token: FencingToken) -> bool {
+        let mut tokens = self.tokens.lock();
+        match tokens.binary_search_by_key(&token.singleton, |it| it.singleton) {
+            Ok(index) if token.epoch < tokens[index].epoch => return false,
+            Ok(index) => tokens[index] = token,
+            Err(index) => tokens.insert(index, token),
+        }
+        true
+    }
+
     fn remove(&self) {
         let before = self.state.fetch_sub(ONE_SENDER, Ordering::SeqCst);
         if before & !CLOSED == ONE_SENDER | AWAITED {
@@ -71,6 +88,27 @@ impl Senders {
 }
 
 impl Header {
+    /// Returns whether the actor may handle a call or a cast with this token, and records the
+    /// token.
+    #[inline]
+    pub(crate) fn admits_token(
+        &self,
+        highest: &FencingTable,
+        token: FencingToken,
+        is_call: bool,
+    ) -> bool {
+        token == FencingToken::NONE || self.admits_epoch(highest, token, is_call)
+    }
+
+    fn admits_epoch(&self, highest: &FencingTable, token: FencingToken, is_call: bool) -> bool {
+        let is_in_order = self.rare().senders.note_token(token);
+        // A cast was checked against `highest` when it arrived. A cast under the actor's own lease
+        // is checked again, because the actor itself is superseded with it.
+        let is_checked =
+            !is_call && token != self.token() && !ActorMutation::FencesArrivedCasts.is_planted();
+        highest.admit(token) || (is_checked && is_in_order)
+    }
+
     /// Counts one more sender, and returns whether it is admitted.
     fn add_sender(&self) -> bool {
         let before = (self.rare().senders.state).fetch_add(ONE_SENDER, Ordering::SeqCst);
@@ -114,7 +152,7 @@ impl Header {
 
     /// Returns whether a sender is admitted. If so, the task is woken when the last one has left.
     pub(crate) fn has_senders(&self, task: &mut Context<'_>) -> bool {
-        let Senders { state, waiter } = &self.rare().senders;
+        let Senders { state, waiter, .. } = &self.rare().senders;
         if state.load(Ordering::SeqCst) < ONE_SENDER || ActorMutation::EndsAmidCasts.is_planted() {
             return false;
         }

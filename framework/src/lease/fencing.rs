@@ -4,7 +4,9 @@
 //! token of that lease: the singleton and its epoch. A system remembers the highest epoch of each
 //! singleton that it has heard from. It rejects anything that comes with a lower epoch: the message
 //! is not handled, and the reply does not reach its caller. Epochs of different singletons are
-//! never compared.
+//! never compared. A cast is checked when it arrives, and then only against the messages that
+//! [its receiver](crate::header::senders) has handled, so that a move of its sender does not lose
+//! it.
 //!
 //! The table lives in memory. A receiver whose state outlives its process must store the highest
 //! epoch beside that state.

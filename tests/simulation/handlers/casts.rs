@@ -88,6 +88,12 @@ impl Tally {
         self.count += u32::from(to.increment().cast().is_ok());
     }
 
+    pub(super) fn flood(&self, worker: ActorRef<Worker>) {
+        for _ in 0..30 {
+            worker.work().cast().expect("the worker has room");
+        }
+    }
+
     pub(super) fn increment(&mut self) {
         self.count += 1;
     }
@@ -101,6 +107,11 @@ impl Worker {
     #[init]
     fn new(tally: ActorRef<Tally>) -> Self {
         Self(tally)
+    }
+
+    pub(super) async fn work(&self) {
+        sleep(Duration::from_millis(100)).await;
+        ADDED.set(ADDED.get() + 1);
     }
 
     pub(super) fn finish(&self, cx: &mut Context<Self>) {
@@ -203,6 +214,40 @@ async fn casts_of_an_actor_that_moves() -> Outcome {
         assert_eq!(counts, (100, 100), "a cast is lost");
     }
     Ok(())
+}
+
+async fn casts_in_a_mailbox_whose_sender_moves() -> Outcome {
+    let cluster = start(1_000).await?;
+    let east = cluster.node("east", 0).cluster();
+    let tally = east.singleton(FIRST);
+    let worker = east.system().spawn(Worker::spec(tally.clone())).await?;
+    tally.flood(worker).await?;
+    east.hand_off("first", HandOffTarget::Region("south".parse()?))
+        .await?;
+    // The reply tells the worker's node of the next holder.
+    tally.count().await?;
+    assert!(ADDED.get() < 30, "no cast waits");
+    seconds(4).await;
+    assert_eq!(ADDED.get(), 30, "a cast is lost");
+    Ok(())
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn casts_in_a_mailbox_survive_a_move_of_their_sender() {
+    Simulation::new().run(casts_in_a_mailbox_whose_sender_moves);
+}
+
+#[cfg(feature = "slow")]
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_fence_that_drops_the_casts_in_a_mailbox() {
+    let fault = quorate::host::ActorMutation::FencesArrivedCasts;
+    crate::planted::is_found(
+        fault,
+        casts_in_a_mailbox_whose_sender_moves,
+        "a cast is lost",
+    );
 }
 
 async fn a_worker_casts_and_stops() -> Outcome {

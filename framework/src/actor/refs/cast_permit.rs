@@ -20,8 +20,8 @@ use crate::header::monitor::{MonitorId, Watcher};
 use crate::runtime::erased::BoxFuture;
 use crate::runtime::lock::Mutex;
 
-/// The most permits that the refs of one name ask for at once. A permit that is not *lasting* counts
-/// until it is returned, which happens after one batch of casts.
+/// The most permits that the refs of one name ask for at once. A permit that is not *lasting*
+/// counts until it is returned, which happens after one batch of casts.
 pub(super) const PERMIT_REQUESTS_MAX: usize = 8_192;
 
 /// A permit that a ref has asked for. The drop returns it.

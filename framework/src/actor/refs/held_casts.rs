@@ -385,6 +385,9 @@ impl<A: Actor> HeldCasts<A> {
             if Instant::now() >= deadline {
                 return Err((message, Refusal::Expired));
             }
+            if self.limits.system.highest().is_superseded(cast.token) {
+                return Err((message, Refusal::Superseded));
+            }
             let at = match found {
                 Found::At(at) => &*at,
                 Found::Unasked | Found::Nothing | Found::Failure(0) => {

@@ -140,7 +140,8 @@ impl<'a, A: Actor> InlineCall<'a, A> {
     /// interrupted by a panic until [`finish`](Self::finish) is called.
     #[inline]
     fn admits(&mut self, token: FencingToken) -> bool {
-        let admits = self.cell.system().highest().admit(token);
+        let highest = self.cell.system().highest();
+        let admits = self.cell.header.admits_token(highest, token, true);
         self.next = if admits { Next::Fail } else { Next::Idle };
         admits
     }

@@ -130,6 +130,10 @@ impl Delivery {
     fn handle_for_actor(&mut self, head: &RequestHead, body: &Body) -> bool {
         if head.request == 0 {
             self.backlogs.count_cast(body.as_bytes().len());
+            if self.system.highest().is_superseded(token_of(head)) {
+                self.refuse(head, Refusal::Superseded);
+                return true;
+            }
         }
         if let Some(peer) = &self.guarded
             && let Err(refusal) = peer.check_request(&self.system, head)
@@ -406,10 +410,7 @@ impl Delivery {
             target: head.target,
             id: head.id,
             shape: head.shape,
-            token: FencingToken {
-                singleton: head.singleton,
-                epoch: head.epoch,
-            },
+            token: token_of(head),
             deadline: head.timeout,
             trace: head.trace,
         };
@@ -470,6 +471,14 @@ impl Delivery {
             );
         }
     }
+}
+
+#[inline]
+fn token_of(head: &RequestHead) -> FencingToken {
+    let RequestHead {
+        singleton, epoch, ..
+    } = *head;
+    FencingToken { singleton, epoch }
 }
 
 async fn find_room(to: Arc<dyn Endpoint>) -> FoundRoom {

@@ -54,7 +54,8 @@ fn grant_permit(session: &Arc<OpenSession>, monitor: u64, to: &Arc<dyn Endpoint>
             session.send_frame(&down(monitor, &reason));
         }
     });
-    // The watcher is set before the sender is admitted, so that no recall misses an admitted sender.
+    // The watcher is set before the sender is admitted, so that no recall misses an admitted
+    // sender.
     to.monitor(recall.awaiting_recall());
     let Some(sender) = Admitted::new(to.to_header()) else {
         to.demonitor(id);

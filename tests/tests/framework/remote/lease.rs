@@ -44,6 +44,11 @@ impl Ledger {
         self.written.len() as u64
     }
 
+    /// Lets the next messages wait in the mailbox.
+    pub async fn pause(&self) {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+
     /// Returns the recorded epochs.
     pub fn written(&mut self) -> Vec<u64> {
         self.written.clone()
@@ -221,4 +226,35 @@ fn within_a_system_an_earlier_holder_has_no_effect_after_a_later_one() {
         );
         assert_eq!(ledger.written().await, Ok(vec![1, 2]));
     });
+}
+
+#[test]
+fn a_waiting_cast_of_an_earlier_holder_is_handled_only_before_those_of_a_later_one() {
+    testing::run(async {
+        let system = System::new("both");
+        let ledger = system.spawn(Ledger::spec()).await.unwrap();
+        let spawn =
+            |epoch| system.spawn(Writer::spec(ledger.clone()).lease(lease("billing", epoch)));
+        let (earlier, later) = (spawn(1).await.unwrap(), spawn(2).await.unwrap());
+        ledger.pause().cast().unwrap();
+        for writer in [&earlier, &later, &earlier] {
+            assert_eq!(writer.write_by_cast().await, Ok(Ok(())));
+        }
+        assert_eq!(ledger.written().await, Ok(vec![1, 2]));
+    });
+}
+
+#[tokio::test]
+async fn a_node_that_has_heard_a_later_holder_refuses_new_casts_to_each_of_its_actors() {
+    let node = Node::open("ledger").await;
+    let spawn = |spec| node.system.spawn(spec);
+    let ledger = spawn(Ledger::spec().name(LEDGER)).await.unwrap();
+    let other = spawn(Ledger::spec()).await.unwrap();
+    let later = Writer::spec(other).lease(lease("billing", 2));
+    let later = node.system.spawn(later).await.unwrap();
+    assert_eq!(later.write().await, Ok(Ok(1)));
+    let (_system, earlier) = writer(&node, "billing", 1).await;
+    assert_eq!(earlier.write_by_cast().await, Ok(Ok(())));
+    assert_eq!(earlier.write().await, Ok(Err(CallError::LeaseExpired)));
+    assert_eq!(ledger.written().await, Ok(vec![]));
 }
