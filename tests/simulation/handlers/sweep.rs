@@ -197,7 +197,8 @@ async fn scripts() -> Outcome {
 /// Fills the mailboxes with casts, and then ends actors in order while other scripts arrive. No
 /// script fails its actor, so each one counts exactly as the model says.
 async fn orderly_ends() -> Outcome {
-    let sizes = one_of(&[&[1][..], &[3], &[1, 1, 1], &[1, 1, 1]]);
+    // There are several nodes, because a cast needs a next holder.
+    let sizes = one_of(&[&[3][..], &[1, 1, 1], &[1, 1, 1]]);
     let game = Game::start(sizes, one_of(&[2, 1_000])).await?;
     set_distances(&game.cluster, &REGIONS[..sizes.len()]);
     IS_SLOW.set(true);

@@ -48,6 +48,7 @@ impl std::fmt::Debug for PeerWatch {
         f.debug_struct("PeerWatch")
             .field("actor", &self.endpoint.number())
             .field("id", &self.id)
+            .field("is_permit", &self.sender.is_some())
             .finish()
     }
 }
