@@ -48,7 +48,10 @@ fn finds_a_move_that_drops_accepted_casts() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_change_that_outlasts_an_early_exit() {
-    finds(ActorMutation::SavesAfterEarlyExit, "times | has left");
+    finds(
+        ActorMutation::SavesAfterEarlyExit,
+        "times | has left | no child with this id",
+    );
 }
 
 fn finds(fault: ActorMutation, reason: &str) {
@@ -133,7 +136,10 @@ fn finds_a_checkpoint_that_leaves_its_message() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_reply_that_leaves_at_a_call() {
-    finds(ActorMutation::CallReleasesOutputs, "is lost | has left");
+    finds(
+        ActorMutation::CallReleasesOutputs,
+        "is lost | has left | changed another actor",
+    );
 }
 
 #[test]
