@@ -223,7 +223,8 @@ async fn orderly_ends() -> Outcome {
     };
     for _ in 0..6 {
         for number in 0..PLAYERS {
-            game.players([number]).await[0].echo().await?.ok();
+            // A node that is full of actors may refuse the call.
+            drop(game.players([number]).await[0].echo().await);
         }
         join_all((0..50).map(|_| game.send_new(harmless(Way::Cast)))).await;
         let ways = [
