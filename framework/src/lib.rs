@@ -51,7 +51,8 @@
 //! to send a message, and [`background`] has the work that goes on beside an actor's methods.
 //!
 //! A timeout does not interrupt a method that blocks its thread: a caller that runs the method
-//! [inline](InlineCalls) waits for the reply. Declare such an actor `#[actor(inline_calls = off)]`.
+//! [inline](sending::InlineCalls) waits for the reply. Declare such an actor
+//! `#[actor(inline_calls = off)]`.
 //!
 //! # Supervision
 //!
@@ -95,13 +96,14 @@
 //! # }
 //! ```
 //!
-//! A [`FileStore`] keeps the state on this machine, and a cluster in a majority of its regions.
-//! Each run of a method is a transaction, which an `Err` or a panic undoes. The module [`durable`]
-//! introduces all that a method can add to this transaction:
+//! A [`FileStore`](durable::FileStore) keeps the state on this machine, and a cluster in a majority
+//! of its regions. Each run of a method is a transaction, which an `Err` or a panic undoes. The
+//! module [`durable`] introduces all that a method can add to this transaction:
 //!
-//! - **[Tables](Table)** hold ordered entries, for data that grows.
+//! - **[Tables](durable::Table)** hold ordered entries, for data that grows.
 //! - **[Durable messages](Context::send)** reach another actor of a cluster, also after a crash.
-//! - **[Effects](Effect)** do work outside of the program, such as a payment, at least once.
+//! - **[Effects](durable::Effect)** do work outside of the program, such as a payment, at least
+//!   once.
 //! - **[Reminders](Context::remind)** are messages to the actor itself that outlive its process.
 //! - **[Idempotent calls](Request::once)** change the state once, however often they are repeated.
 //!
@@ -128,10 +130,10 @@
 //! - **Restarts:** two incarnations of an actor never overlap. The next one starts after the state
 //!   of the last one was dropped. It handles the messages that were sent since the last one began
 //!   to end.
-//! - **Ends:** messages that an actor has sent before its end arrive before its [`Down`] or its
+//! - **Ends:** messages that an actor has sent before its end arrive before its `Down` or its
 //!   exit signal.
 //! - **Bounds:** every queue has a limit. A full queue is an error or a wait, and never grows.
-//!   A [`Down`] for a full mailbox waits in a task, one for each monitor.
+//!   A [`Down`](lifecycle::Down) for a full mailbox waits in a task, one for each monitor.
 //! - **Deadlocks:** a call in a circle of waiting actors ends at its deadline.
 //!   [`CallError::Deadlock`] lists the circle, also one through several nodes.
 //! - **Handlers that do not yield** cannot be killed in Rust. The framework gives such an actor up:
@@ -142,7 +144,8 @@
 //! Its handlers may use tokio's timers, sockets and tasks. `tokio::task::id()` returns the id of
 //! the task that happens to run the actor. When a handler blocks its thread for about a
 //! millisecond, another worker takes over the actors that wait there. A caller may even run an idle
-//! actor on its own thread: [`InlineCalls`] says what that changes, and how to turn it off.
+//! actor on its own thread: [`sending::InlineCalls`] says what that changes, and how to turn it
+//! off.
 //!
 //! # Source map
 //!

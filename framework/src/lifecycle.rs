@@ -1,10 +1,10 @@
 //! The start, the restarts and the end of one actor, and how others learn of them.
 //!
 //! - **Start.** [`System::spawn`](crate::System::spawn) or a [supervisor](crate::supervision)
-//!   starts an actor from its [`ChildSpec`](crate::ChildSpec). The actor's `#[init]` returns one of
-//!   the types of [`IntoStart`], such as `Self`, a `Result` or a [`Start`].
+//!   starts an actor from its [`ChildSpec`](crate::ChildSpec). The actor's `#[init]` returns
+//!   `Self`, a `Result` or a [`Start`].
 //! - **Restart and stop.** The keys of [`#[actor(...)]`](macro@crate::actor) make up the actor's
-//!   [`Policy`]. [`Restart`] says after which ends it starts again, [`Backoff`] how long the
+//!   policy. [`Restart`] says after which ends it starts again, [`Backoff`] how long the
 //!   restart waits, and [`Shutdown`] how much time it gets to stop.
 //! - **Monitors.** After [`cx.monitor`](crate::Context::monitor), an actor gets a [`Down`] with the
 //!   [`ExitReason`](crate::ExitReason) when the other actor ends.

@@ -7,7 +7,7 @@
 //! | --- | --- | --- |
 //! | `.await` | waits for the reply, by default for [`DEFAULT_CALL_TIMEOUT`] | [`Call`] |
 //! | [`.cast()`](crate::Request::cast) | does not wait, and gets an error if the mailbox is full | |
-//! | [`.cast_when_room()`](crate::Request::cast_when_room) | waits for room in the mailbox, and for no reply | [`CastWhenRoom`] |
+//! | [`.cast_when_room()`](crate::Request::cast_when_room) | waits for room in the mailbox, and for no reply | `CastWhenRoom` |
 //! | [`.after(..)`](crate::Request::after) | has the cast sent later | [`Delayed`] |
 //! | [`.once(key)`](crate::Request::once) | waits for the reply, and may repeat the call safely | [`OnceCall`](crate::durable::OnceCall) |
 //!
@@ -17,8 +17,8 @@
 //! A caller may run an idle actor on its own thread, as [`InlineCalls`] explains. When calls wait
 //! for each other in a circle, the error lists a [`WaitStep`] for each of them.
 //!
-//! `#[actor]` implements [`Method`], [`ActorHandle`] and [`Addressable`], so a program names these
-//! traits only in generic code. A [`Redirector`] serves libraries whose actors move.
+//! `#[actor]` implements [`Method`], so a program names that trait only in generic code.
+//! A [`Redirector`] serves libraries whose actors move.
 //!
 //! [manual]: https://docs.rs/crate/quorate/latest/source/docs/concepts/ways-to-send.md
 

@@ -71,7 +71,7 @@
 //! - **[Effects](ClusterBuilder::effect)** do work outside of the program, at least once.
 //! - **[Reminders](quorate::Context::remind)** come at their time, wherever the actor then runs.
 //!
-//! An **[`Index`]** finds keyed actors by their saved state, and a
+//! An **[`Index`](keyed::Index)** finds keyed actors by their saved state, and a
 //! [subscription](quorate::streams) follows the events of an actor across its moves. To keep data
 //! in your own database, see [`fencing`].
 //!
@@ -99,7 +99,7 @@
 //!   that case, only a fence protects the data.
 //! - **The epoch only grows** from one holder to the next. Every message and reply of a singleton
 //!   carries the epoch, and a node drops any whose epoch is older than the newest that it has seen.
-//!   A store that keeps a [`Fence`] refuses a late write, whatever the clocks do.
+//!   A store that keeps a [`Fence`](fencing::Fence) refuses a late write, whatever the clocks do.
 //! - **A majority is enough.** A global singleton needs a majority of the regions, and a regional
 //!   singleton needs a majority of its region's voters. There is no leader among the regions.
 //! - **A plain call or cast that may have been delivered is never sent again**. A call waits for

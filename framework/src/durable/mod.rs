@@ -66,7 +66,7 @@
 //!
 //! The actors of `quorate-regions` are stored by their cluster. Give any other actor a
 //! [`store`](crate::ChildSpec::store): a [`FileStore`] on one machine, or a [`MemoryStore`] in
-//! tests. A store of your own implements [`StateStore`], and may have its own [`WallClock`].
+//! tests. A store of your own implements [`StateStore`].
 //!
 //! Two instances must never act on one state at a time. In a cluster, a [`Lease`] ensures that.
 

@@ -21,7 +21,7 @@ use crate::storage::{
 };
 
 /// A message that an actor `A` can [send durably](Saving::send): a [`Request`] for the method `M`,
-/// or a [`DurableCall`].
+/// or a durable call.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no message that `{A}` can send",
     note = "write `receiver.method(..)`, perhaps with `.then(Self::other_method)`"

@@ -1,7 +1,7 @@
 //! Names and keys by which actors find each other on one node.
 //!
-//! - A [`Name`] is static and belongs to the spec of an actor. It is unique in its system, and kept
-//!   across restarts.
+//! - A [`Name`](crate::Name) is static and belongs to the spec of an actor. It is unique in its
+//!   system, and kept across restarts.
 //! - A key of a [`Registry`] belongs to the incarnation that registered it (Elixir: `Registry`). It
 //!   vanishes when the incarnation ends. The next incarnation registers itself again, usually in
 //!   its `#[init]`.

@@ -188,7 +188,7 @@ pub enum TlsConfig {
         /// This field then names that file, which `quorate issue` has written.
         secret_file: PathBuf,
     },
-    /// The certificates come from the user's own authority. [`RegionConfig::tls_names`] says which
+    /// The certificates come from the user's own authority. A region's `tls_names` says which
     /// node belongs to which region.
     Files {
         /// `ca`: the certificates of the authorities that sign the nodes' certificates, as PEM.

@@ -11,7 +11,7 @@ use crate::id::{RegionName, SingletonScope};
 
 impl Config {
     /// Returns the longest time for which a singleton is unavailable after its node or its region
-    /// is lost. In that time the lease expires, the [`lock_delay`](SingletonConfig::lock_delay)
+    /// is lost. In that time the lease expires, the `lock_delay`
     /// passes, and another node wins the lease. The bound assumes that a majority of the regions
     /// answers within an eighth of the lease term.
     pub fn fail_over_max(&self) -> Duration {

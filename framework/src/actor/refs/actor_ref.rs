@@ -139,7 +139,7 @@ impl<A: Actor> ActorRef<A> {
 
     /// Returns whether an incarnation runs now. It may end at any time, so this is only a hint.
     ///
-    /// True also for a [dormant](crate::Policy::stop_after_idle) actor, which a message starts.
+    /// True also for a [dormant](crate::ChildSpec::stop_after_idle) actor, which a message starts.
     /// For an actor on another node this says whether the session to that node is open.
     pub fn is_alive(this: &Self) -> bool {
         Self::raw(this).is_alive()

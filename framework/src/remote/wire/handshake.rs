@@ -36,7 +36,7 @@ pub struct Hello {
     pub version_min: u16,
     /// The newest version it speaks.
     pub version_max: u16,
-    /// The fingerprint of its archive format, see [`fingerprint::format`].
+    /// The fingerprint of its archive format, see `fingerprint::format`.
     pub format: u32,
     /// Its cluster.
     pub cluster: String,
