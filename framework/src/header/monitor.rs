@@ -59,7 +59,7 @@ pub(crate) struct Watcher {
     tell: Box<dyn FnOnce(ExitReason) + Send>,
 }
 
-/// The event before the end of the incarnation at which a watcher fires too.
+/// The event that fires a watcher early. The end of the incarnation fires every watcher.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fires {
     AtLostState,

@@ -14,8 +14,8 @@ use super::{Header, current};
 use crate::mutations::ActorMutation;
 use crate::runtime::erased::BoxFuture;
 
-/// The age of an actor's newest held cast from which its end waits no longer. The receiver may be
-/// in a lost region, or may be the next instance of this very actor.
+/// The longest wait of an ending actor, counted from its newest held cast. The wait needs a limit,
+/// because the receiver may be in a lost region, or may be the next instance of this very actor.
 const AWAITED_FOR: Duration = Duration::from_secs(2);
 
 /// A channel with one receiver for each held cast. Its value is the time of the newest one.

@@ -5,8 +5,9 @@
 //! on this node is admitted for one cast. A ref on another node stays admitted until it returns its
 //! [permit](crate::actor::refs::cast_permit).
 //!
-//! An actor that ends in order *recalls* the permits, and handles casts until no sender is left. It
-//! is then *closed*, and admits no sender, so later casts wait for its next instance.
+//! An actor that ends in order *recalls* the permits, and handles casts until no sender is left. A
+//! *closed* actor admits no sender, so later casts wait for the next instance. A shutdown closes
+//! the actor before that wait, and an idle end closes it afterwards.
 //!
 //! A sender may also move while its casts wait in the mailbox. The actor still handles them, unless
 //! it has handled a message of a later holder of the sender's lease.
@@ -21,7 +22,7 @@ use crate::mutations::ActorMutation;
 use crate::runtime::sync::Mutex;
 
 const CLOSED: u32 = 1;
-/// The flag that `waiter` must be woken by the last sender.
+/// The flag that tells the last sender to wake `waiter`.
 const AWAITED: u32 = 2;
 const ONE_SENDER: u32 = 4;
 

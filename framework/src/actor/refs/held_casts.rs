@@ -158,7 +158,7 @@ struct HeldCast<A: Actor> {
     _own: Option<OwnCastGuard>,
 }
 
-/// Keeps an actor from ending in order while one cast is sent to it.
+/// A guard that delays the orderly end of an actor while one cast is being sent.
 #[expect(dead_code, reason = "the fields are kept for their drops")]
 enum Admission<'a> {
     Local(Admitted<&'a Header>),

@@ -1,4 +1,4 @@
-//! Decides whether an actor ends whose idle time is over, which is evicted, or which is dormant.
+//! Decides when an idle, evicted or dormant actor ends.
 
 use std::task::Context;
 
@@ -13,7 +13,7 @@ use crate::header::signals::Signal;
 /// The time at which an idle actor ends.
 pub(super) enum IdleEnd {
     Now,
-    /// Its [senders](crate::header::senders) must leave first. The last one wakes the loop.
+    /// The [senders](crate::header::senders) must leave first. The last sender wakes the loop.
     AfterSenders,
     /// The actor has open work, and is asked again after another idle time.
     PutOff,
