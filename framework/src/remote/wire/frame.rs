@@ -63,7 +63,7 @@ impl std::ops::Deref for RequestHeadBytes {
 impl RequestHead {
     /// Returns the bytes before the archive.
     #[inline]
-    pub fn to_bytes(&self) -> RequestHeadBytes {
+    pub fn to_bytes(self) -> RequestHeadBytes {
         // 0 means "no deadline", so a deadline that has nearly passed is sent as one microsecond.
         let timeout_us = self.timeout.map_or(0, |left| {
             u64::try_from(left.as_micros()).unwrap_or(u64::MAX).max(1)
@@ -108,7 +108,7 @@ pub struct Reply {
 
 impl Reply {
     /// Returns the bytes before the archive.
-    pub fn to_bytes(&self) -> [u8; REPLY_HEAD_BYTES] {
+    pub fn to_bytes(self) -> [u8; REPLY_HEAD_BYTES] {
         head([self.request, self.singleton, self.epoch])
     }
 }
