@@ -144,7 +144,9 @@ fn a_call_from_another_runtime_fails_when_the_actors_runtime_shuts_down() {
         });
         called
     });
-    assert_eq!(called, Err(CallError::Gone));
+    // The actor may still run when the runtime drops its supervisor, and then refuses the call itself.
+    let refusals = [CallError::Gone, CallError::Exited(ExitReason::Shutdown)];
+    assert!(refusals.map(Err).contains(&called), "{called:?}");
     assert!(!ActorRef::is_alive(&waiter));
     assert_eq!(
         other.block_on(async { waiter.ping().await }),
