@@ -38,7 +38,6 @@ pub(super) const TIMED_SENDS: u64 = 20;
 
 static LEDGER: Name<Account> = Name::new("ledger");
 static ACCOUNTS: Name<Account> = Name::new("accounts");
-static TICKETS: Name<Tickets> = Name::new("tickets");
 static LINES: Table<u64, String> = Table::new("lines");
 static EVENTS: Table<u64, Item> = Table::new("events");
 
@@ -172,24 +171,6 @@ impl Account {
     }
 }
 
-#[message]
-#[derive(Default)]
-struct Series {
-    last: u64,
-}
-
-/// The actor of the README.
-#[actor]
-struct Tickets(#[autosaved] Series);
-
-#[actor]
-impl Tickets {
-    pub fn draw(&mut self) -> u64 {
-        self.0.last += 1;
-        self.0.last
-    }
-}
-
 /// Returns the value of an entry, which has 100 bytes.
 fn line(key: u64) -> String {
     format!("{:020}", chain(0, key)).repeat(5)
@@ -208,11 +189,7 @@ pub(super) async fn run(file: &str, place: Option<&str>) -> Outcome {
     log_to_stderr();
     let config = Config::load(file)?;
     let name = format!("{}/{}", config.node.region, config.node.name);
-    let has_tickets = config.singletons.contains_key("tickets");
-    let mut builder = Cluster::builder(config).singleton(LEDGER, Account::spec(name.clone()));
-    if has_tickets {
-        builder = builder.singleton(TICKETS, Tickets::spec());
-    }
+    let builder = Cluster::builder(config).singleton(LEDGER, Account::spec(name.clone()));
     let builder = builder.keyed(ACCOUNTS, move |key| {
         let spec = Account::spec(name.clone());
         if key.starts_with("idle") {
@@ -297,9 +274,8 @@ impl Node {
         let calls = load.run(|index| {
             let (actor, reports) = (self.actor(target, index), self.reports.clone());
             let receiver = (method == Method::Send).then(|| self.cluster.singleton(LEDGER));
-            let tickets = (method == Method::Draw).then(|| self.cluster.singleton(TICKETS));
             (self.stopped_at.load(Ordering::Relaxed) < id).then_some(async move {
-                let sample = sample(index, call(actor, receiver, tickets, method, id, index)).await;
+                let sample = sample(index, call(actor, receiver, method, id, index)).await;
                 if load.pace.is_none() {
                     return Some(sample);
                 }
@@ -374,7 +350,6 @@ impl Node {
 async fn call(
     actor: ActorRef<Account>,
     receiver: Option<ActorRef<Account>>,
-    tickets: Option<ActorRef<Tickets>>,
     method: Method,
     order: OrderId,
     index: u64,
@@ -393,14 +368,6 @@ async fn call(
                 .await?
         }
         Method::SaveLarge => actor.put(LARGE_BYTES).timeout(CALL_TIMEOUT).await?,
-        Method::Draw => {
-            let tickets = tickets.ok_or("a draw needs its singleton")?;
-            let count = tickets.draw().timeout(CALL_TIMEOUT).await?;
-            Reply {
-                count,
-                ..Reply::default()
-            }
-        }
         Method::Append => actor.append(id).timeout(CALL_TIMEOUT).await?,
         Method::AppendOnce => actor.append(id).once(key()).timeout(CALL_TIMEOUT).await?,
         Method::SaveRepeated => actor.put(SMALL_BYTES).once("repeated").await?,

@@ -11,8 +11,8 @@ usage: distance MODE [OPTIONS]
 
 MODE     shows                                  parts
 calls    the times of single calls              echo, singleton, key, cold
-rates    the saves a second of one actor        singleton, autosaved, key, singleton-1000,
-                                                key-1000, unmarked, large, etcd
+rates    the saves a second of one actor        singleton, key, singleton-1000, key-1000,
+                                                large, etcd
 moves    calls while actors leave us-east       hand-off, stop, kill, lose
 steady   whether all leases last
 faults   whether all replies survive faults     hand-off, stop, kill, cut
@@ -68,7 +68,7 @@ impl Options {
             "calls" => (Mode::Calls, "echo singleton key cold"),
             "rates" => (
                 Mode::Rates,
-                "singleton autosaved key singleton-1000 key-1000 unmarked large etcd",
+                "singleton key singleton-1000 key-1000 large etcd",
             ),
             "moves" => (Mode::Moves, "hand-off stop kill lose"),
             "steady" => (Mode::Steady, ""),

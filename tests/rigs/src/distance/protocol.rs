@@ -58,8 +58,6 @@ pub(super) enum Method {
     Save,
     SaveOnce,
     SaveLarge,
-    /// A save of the autosaved singleton, whatever the target is. Only the mode `rates` has it.
-    Draw,
     /// A save that adds the [`request_id`] of the call to the actor's log.
     Append,
     AppendOnce,

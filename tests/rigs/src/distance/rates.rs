@@ -28,16 +28,15 @@ async fn quorate(testbed: &mut Testbed<'_>) -> Outcome {
     let (options, before) = (testbed.options, testbed.holders().await?);
     let (singleton, key) = (&Target::Singleton, &Target::keys("busy", 1));
     let parts = [
-        ("singleton", singleton, Method::Save, CALLERS),
-        ("autosaved", singleton, Method::Draw, CALLERS),
-        ("key", key, Method::Save, CALLERS),
-        ("singleton-1000", singleton, Method::Save, 1_000),
-        ("key-1000", key, Method::Save, 1_000),
+        ("singleton", singleton, CALLERS),
+        ("key", key, CALLERS),
+        ("singleton-1000", singleton, 1_000),
+        ("key-1000", key, 1_000),
     ];
-    for (_, target, method, callers) in parts.into_iter().filter(|it| options.wants(it.0)) {
+    for (_, target, callers) in parts.into_iter().filter(|it| options.wants(it.0)) {
         let node = testbed.node_of(target).await?;
         testbed
-            .run(node, target, method, Load::counted(1, 2))
+            .run(node, target, Method::Save, Load::counted(1, 2))
             .await?;
         let reads = Load {
             duration: options.duration,
@@ -45,21 +44,22 @@ async fn quorate(testbed: &mut Testbed<'_>) -> Outcome {
         };
         let reads = testbed.begin(node, target, Method::Read, reads).await?;
         let saves = testbed
-            .run(node, target, method, Load::timed(callers, options.duration))
+            .run(
+                node,
+                target,
+                Method::Save,
+                Load::timed(callers, options.duration),
+            )
             .await?;
         testbed.stop_loads().await?;
         let limit = options.geography.majority_ms(testbed.region_of(node));
-        let calls = match (target, method) {
-            (_, Method::Draw) => "Saves a second of one `#[autosaved]` singleton",
-            (Target::Singleton, _) => "Saves a second of one singleton",
+        let calls = match target {
+            Target::Singleton => "Saves a second of one singleton",
             _ => SAVES_OF_A_KEY,
         };
         let row = print_rate(QUORATE, calls, &saves, callers, limit);
-        // The reads go to the account, which a draw does not keep busy.
-        if method != Method::Draw {
-            let row = format!("{row} … a read meanwhile");
-            print_times(&row, testbed.samples(reads), limit);
-        }
+        let row = format!("{row} … a read meanwhile");
+        print_times(&row, testbed.samples(reads), limit);
     }
     if options.wants("large") {
         small_beside_large(testbed).await?;

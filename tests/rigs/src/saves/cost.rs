@@ -49,8 +49,10 @@ impl Costs {
         let save = move |number| save(number % KEYS, value(number));
         call_all(KEYS, 1_000, save.clone()).await?;
         let (name, mut micros) = (name.to_owned(), Vec::new());
-        for callers in CALLERS {
-            let saves = call_all(SAVES, callers, save.clone());
+        // Each save has a new number, because an actor does not write an equal state again.
+        for (round, callers) in (1..).zip(CALLERS) {
+            let save = save.clone();
+            let saves = call_all(SAVES, callers, move |number| save(round * SAVES + number));
             micros.push(servers.cost(&name, callers, saves).await?);
         }
         Ok(Self { name, micros })

@@ -35,17 +35,23 @@ async fn page_time(dir: &Path, name: &str, keys: u64) -> Outcome<Duration> {
     };
     let mut cluster = RunningCluster::start(dir, layout).await?;
     let saver = cluster.saver();
-    let save = move |key: u64| saver(key, [&key.to_be_bytes()[..], &[0; 492]].concat());
-    call_all(keys, 1_000, save.clone()).await?;
+    let save = move |key: u64, version: u64| {
+        saver(
+            key,
+            [&key.to_be_bytes()[..], &version.to_be_bytes(), &[0; 484]].concat(),
+        )
+    };
+    let first = save.clone();
+    call_all(keys, 1_000, move |key| first(key, 0)).await?;
     cluster.restart_with_index().await?;
 
     let (began, mut slowest) = (Instant::now(), Duration::ZERO);
     let index = || cluster.carts.index(BY_NUMBER);
     let fill = async { while index().limit(1).await == Err(IndexError::Incomplete) {} };
     let saves = async {
-        for key in (0..keys).cycle() {
+        for (key, version) in (0..keys).cycle().zip(1..) {
             let began = Instant::now();
-            save(key).await?;
+            save(key, version).await?;
             slowest = slowest.max(began.elapsed());
             tokio::time::sleep(SAVE_PAUSE).await;
         }

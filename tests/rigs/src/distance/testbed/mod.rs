@@ -193,9 +193,6 @@ fn prepare(options: &Options, dir: &Path, network: &Network) -> Outcome<Vec<Node
     if options.is_placed {
         common = common.set("singletons.accounts.places.us", ["us-east", "us-west"]);
     }
-    if options.mode == super::Mode::Rates {
-        common = common.set("singletons.tickets.home", REGIONS);
-    }
     if options.mode == super::Mode::Faults {
         // A machine that stalls at the end of a lease must not fail the check.
         for name in ["ledger", "accounts"] {
