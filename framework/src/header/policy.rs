@@ -126,10 +126,10 @@ pub struct Policy {
     /// is dormant: it starts again at its next message. Monitors, links and pins that are made
     /// meanwhile are for that next incarnation.
     ///
-    /// Ticks and delayed casts do not keep the actor alive while they wait, and are lost when it
-    /// ends. A pending [reminder](crate::Context::remind) keeps the actor alive, unless it is a
-    /// keyed actor, which is started again when the reminder is due. An open stream or a pipe keeps
-    /// any actor alive.
+    /// Ticks do not keep the actor alive, and are lost when it ends. A pending
+    /// [reminder](crate::Context::remind) keeps the actor alive, unless it is a keyed actor, which
+    /// is started again when the reminder is due. An open stream, a pipe or a pending delayed cast
+    /// keeps any actor alive.
     pub stop_after_idle: Option<Duration>,
     /// Whether the end of the actor may end its supervisor, see
     /// [`AutoShutdown`](crate::supervision::AutoShutdown).
