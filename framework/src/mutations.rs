@@ -54,6 +54,8 @@ pub enum ActorMutation {
     EndsAmidCasts,
     /// An actor ends while its own casts still wait in their refs (S12).
     EndsBeforeOwnCasts,
+    /// An actor that stops itself drops the casts that its next instance could handle (S12).
+    StopDropsCasts,
     /// A cast in a mailbox is refused because its sender has moved meanwhile (W21).
     FencesArrivedCasts,
     /// An actor ends as idle although a delayed cast of its own is pending (S12).

@@ -317,10 +317,15 @@ pub(crate) fn counted<R>(f: impl FnOnce() -> R) -> R {
     }
 }
 
-/// True in a task, a thread or an owned child, whose requests may need a [pin](pin_for).
+/// True if a request of the caller to `target` may need a [pin](pin_for).
 #[inline]
-pub(crate) fn is_dependent() -> bool {
-    with(|header, frame| frame.role == Role::Task || header.is_owned()).unwrap_or(false)
+pub(crate) fn may_need_pin(target: &Header) -> bool {
+    with(|header, frame| {
+        frame.role == Role::Task
+            || header.is_owned()
+            || (header.id == target.id && header.lease().is_some())
+    })
+    .unwrap_or(false)
 }
 
 /// Returns the [pin](super::pins) for a request of the caller to `target`. `pinned` is the pin that
@@ -335,6 +340,7 @@ pub(crate) fn pin_for(target: &Header, pinned: u64) -> u64 {
         None if header.id == target.id && frame.role == Role::Task => {
             pins::of_task(frame.incarnation, target)
         }
+        None if header.id == target.id && header.lease().is_some() => pins::OWN,
         None => 0,
     });
     pin.unwrap_or(0)

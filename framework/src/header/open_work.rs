@@ -93,6 +93,8 @@ struct Stop {
     /// The length of the wait, once it is over.
     waited: Option<Duration>,
     backlog: Backlog,
+    /// Whether the request goes on with the next incarnation, in the time that is left.
+    is_handed_on: bool,
 }
 
 /// The messages that a stopping actor still takes from its mailbox. It takes them in rounds: first
@@ -215,17 +217,27 @@ impl Header {
             let given_up = self
                 .freeze_state()
                 .and_then(FreezeState::last_port_given_up);
-            *self.rare().work.stop.lock() = Some(Box::new(Stop {
-                since: Instant::now(),
+            let mut stop = self.rare().work.stop.lock();
+            let earlier = stop.take().filter(|it| it.is_handed_on);
+            *stop = Some(Box::new(Stop {
+                since: earlier.as_ref().map_or_else(Instant::now, |it| it.since),
                 awaits_ports: given_up.is_none_or(|at| at.elapsed() > PORTS_IGNORED_FOR),
-                owes_grace: has_hook,
+                owes_grace: earlier.map_or(has_hook, |it| it.owes_grace),
                 wait: None,
                 waited: None,
                 backlog: Backlog::default(),
+                is_handed_on: false,
             }));
         }
         if signal != Signal::Shutdown || !(self.has_open(WorkKind::Port) || self.has_pipe()) {
             self.close_to_senders();
+        }
+    }
+
+    /// Lets a `shutdown` time that runs go on in the next incarnation.
+    pub(crate) fn keep_shutdown_time(&self) {
+        if let Some(stop) = &mut *self.rare().work.stop.lock() {
+            stop.is_handed_on = self.signals.has_shutdown();
         }
     }
 

@@ -3,6 +3,7 @@
 //! ```text
 //! 0               any incarnation
 //! 1, 2, ..        only the incarnation with this number
+//! OWN             any incarnation, but an actor that stops itself does not hand the message on
 //! ENDED           no incarnation: the request fails with `Gone`, and never enters the mailbox
 //! OF_OWNER | n    only an actor whose present `Owner` has the number `n`
 //! ```
@@ -14,6 +15,8 @@ use super::{Header, Owner};
 
 const OF_OWNER: u64 = 1 << 63;
 const ENDED: u64 = OF_OWNER - 1;
+/// The pin of a request that an actor with a lease sends to itself.
+pub(super) const OWN: u64 = u64::MAX;
 
 /// Returns the pin of a task's request to its own actor.
 pub(super) fn of_task(incarnation: u64, actor: &Header) -> u64 {
@@ -48,6 +51,8 @@ impl Header {
     /// Returns whether the actor may handle a message with this pin now. `owner` is the actor's
     /// present identity as an owner of children, if it has one.
     pub(crate) fn handles(&self, pin: u64, owner: Option<&Owner>) -> bool {
-        pin == 0 || pin == self.incarnation() || owner.is_some_and(|it| pin == OF_OWNER | it.number)
+        matches!(pin, 0 | OWN)
+            || pin == self.incarnation()
+            || owner.is_some_and(|it| pin == OF_OWNER | it.number)
     }
 }

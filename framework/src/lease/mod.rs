@@ -85,6 +85,8 @@ pub struct Lease {
     pub(crate) admission: Option<Arc<AdmissionQueue>>,
     /// `None` for an actor that writes its own log lines.
     pub(crate) log: Option<Arc<KeyLog>>,
+    /// Whether a message starts the actor when it does not run, as it does a keyed actor.
+    pub(crate) starts_on_demand: bool,
 }
 
 /// Counts a thread that runs code under a lease, until this is dropped.
@@ -111,6 +113,7 @@ impl Lease {
             freeze: Some(Arc::default()),
             admission: None,
             log: None,
+            starts_on_demand: false,
         }
     }
 
@@ -130,6 +133,17 @@ impl Lease {
     #[must_use]
     pub fn with_admission(self, admission: Option<Arc<AdmissionQueue>>) -> Self {
         Self { admission, ..self }
+    }
+
+    /// Returns this lease for an actor that a message starts, or does not start, when it does not
+    /// run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_start_on_demand(self, starts_on_demand: bool) -> Self {
+        Self {
+            starts_on_demand,
+            ..self
+        }
     }
 
     /// Returns this lease with another validity, which must end no later than this lease. The

@@ -245,7 +245,7 @@ impl<A: Actor> ProbeInbox<'_, A> {
 
 impl<A: Actor> Drop for ProbeInbox<'_, A> {
     fn drop(&mut self) {
-        self.cell.drain(&mut self.inbox, || Refusal::Gone);
+        self.cell.drain(&mut self.inbox, false, || Refusal::Gone);
         let inbox = std::mem::replace(&mut self.inbox, Inbox::<A>::NONE);
         self.cell.return_inbox(inbox);
     }

@@ -237,6 +237,7 @@ impl ShardActors {
         let is_restarted = spec.policy().restart != Restart::Temporary;
         let stop = StopState::new(spec.policy().shutdown);
         let may_be_evicted = spec.may_be_evicted();
+        let lease = lease.with_start_on_demand(is_keyed);
         let (actor, starting) = spec.begin_spawn(&self.system, lease, Arc::clone(&store) as _)?;
         let removal = RemovalGuard::default();
         let begun = Running {

@@ -36,6 +36,18 @@ pub(crate) enum Item<A: Actor> {
     End(u32),
 }
 
+/// What an item means to an incarnation that ends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ItemKind {
+    /// A message from outside that is answered or confirmed.
+    Call,
+    /// A cast from outside.
+    Cast,
+    /// A signal, or a message of the actor itself, its tasks, its attachments or its children.
+    Own,
+    End(u32),
+}
+
 /// When a message was sent, and within which trace.
 pub(crate) struct Stamp {
     /// The time of the sending, if the wait in the mailbox is measured.
@@ -112,6 +124,19 @@ impl<A: Actor> Item<A> {
     ) -> Self {
         let ext = MessageExt::of(token, stamp, incarnation, bounce);
         Self::Message { envelope, ext }
+    }
+
+    pub(crate) fn kind(&mut self) -> ItemKind {
+        match self {
+            Self::Message { envelope, ext } => match ext {
+                Some(ext) if ext.incarnation != 0 || ext.ticket.is_some() => ItemKind::Own,
+                Some(ext) if ext.once.is_some() => ItemKind::Call,
+                _ if A::port(envelope).is_call() => ItemKind::Call,
+                _ => ItemKind::Cast,
+            },
+            Self::Down(_) | Self::Exit(_) => ItemKind::Own,
+            Self::End(mark) => ItemKind::End(*mark),
+        }
     }
 }
 

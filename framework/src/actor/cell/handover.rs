@@ -6,7 +6,7 @@
 //! mailbox:  a  b  [end mark]  c  d
 //!           |  |              |  |
 //!           |  |              +--+--> wait for the next incarnation
-//!           +--+--> refused by the incarnation that ends
+//!           +--+--> refused by the incarnation that ends, unless it hands its casts on
 //! ```
 //! The end mark is put into the mailbox in the time slice in which the actor panics or asks for its
 //! end, before anybody can learn of the end. So a caller that is told of the end and calls again
@@ -20,7 +20,7 @@ use std::sync::atomic::Ordering;
 
 use super::{ActorCell, Inbox, refuse};
 use crate::actor::Actor;
-use crate::actor::cell::envelope::Item;
+use crate::actor::cell::envelope::{Item, ItemKind};
 use crate::actor::request::Refusal;
 use crate::actor::start::child::Report;
 use crate::actor::start::start_fn::StartFn;
@@ -207,11 +207,17 @@ impl<A: Actor> ActorCell<A> {
         }
     }
 
-    /// Refuses the messages up to the end mark, which the ending incarnation will not handle. Only
-    /// the holder of the time slice may call this. Does nothing if the incarnation has not started,
-    /// or has already stopped taking messages.
+    /// Refuses the messages up to the end mark, which the ending incarnation will not handle. With
+    /// `keeps_casts`, the casts of others stay for the next incarnation. Only the holder of the
+    /// time slice may call this. Does nothing if the incarnation has not started, or has already
+    /// stopped taking messages.
     #[inline]
-    pub(crate) fn drain(&self, inbox: &mut Inbox<A>, refusal: impl FnOnce() -> Refusal) {
+    pub(crate) fn drain(
+        &self,
+        inbox: &mut Inbox<A>,
+        keeps_casts: bool,
+        refusal: impl FnOnce() -> Refusal,
+    ) {
         let life = self.header.life.load();
         if !life.has_messages() {
             return;
@@ -219,22 +225,25 @@ impl<A: Actor> ActorCell<A> {
         // An empty mailbox needs no end mark: all messages that arrive from now on are for the next
         // incarnation.
         if life.is_ending() || !self.mailbox.is_empty(inbox) {
-            self.refuse_until_end(inbox, &refusal());
+            self.mark_end();
+            let mark = self.end_marks.load(Ordering::Relaxed);
+            self.refuse_unless(inbox, &refusal(), &mut outlasts_end(mark, keeps_casts));
         }
         self.header.life.stop();
         self.mailbox.release_capacity(inbox);
     }
 
-    fn refuse_until_end(&self, inbox: &mut Inbox<A>, refusal: &Refusal) {
-        self.mark_end();
-        let last = self.end_marks.load(Ordering::Relaxed);
-        while let Some(item) = self.mailbox.try_next(inbox) {
-            // An earlier mark stems from a panic that the actor has caught: see `Life::resume`.
-            if matches!(item, Item::End(mark) if mark == last) {
-                break;
-            }
-            refuse(item, refusal);
-        }
+    /// Refuses the waiting items that `keeps` rejects. Only the holder of the time slice may call
+    /// this.
+    pub(super) fn refuse_unless(
+        &self,
+        inbox: &mut Inbox<A>,
+        refusal: &Refusal,
+        keeps: &mut dyn FnMut(ItemKind) -> bool,
+    ) {
+        let keeps = &mut |item: &mut Item<A>| keeps(item.kind());
+        self.mailbox
+            .sift(inbox, keeps, |item| refuse(item, refusal));
     }
 
     /// Notes that no further incarnation is coming for now. All waiting and future messages are
@@ -250,6 +259,17 @@ impl<A: Actor> ActorCell<A> {
         let refuse = |item| refuse(item, &Refusal::Gone);
         self.handover
             .sweep(&self.header.life, &self.mailbox, refuse);
+    }
+}
+
+/// Returns a filter for the items of a mailbox in their order, which keeps those behind this end
+/// mark. An earlier mark stems from a panic that the actor has caught: see `Life::resume`.
+fn outlasts_end(mark: u32, keeps_casts: bool) -> impl FnMut(ItemKind) -> bool {
+    let mut is_behind_mark = false;
+    move |item| {
+        let is_kept = is_behind_mark || (keeps_casts && item == ItemKind::Cast);
+        is_behind_mark |= item == ItemKind::End(mark);
+        is_kept
     }
 }
 

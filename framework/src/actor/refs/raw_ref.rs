@@ -127,12 +127,13 @@ impl<A: Actor> RawRef<A> {
         cell.header.accepts(self.incarnation)
     }
 
-    /// Returns a copy of this ref with a [pin](current::pin_for), if the caller is a task, thread
-    /// or owned child of the ref's actor.
+    /// Returns a copy of this ref with a [pin](current::pin_for), if the caller is the ref's actor,
+    /// or its task, thread or owned child.
     #[inline]
     pub(crate) fn pinned_for_caller(&self) -> Option<Self> {
-        let (To::Local(cell), true) = (&self.to, current::is_dependent()) else {
-            return None;
+        let cell = match &self.to {
+            To::Local(cell) if current::may_need_pin(&cell.header) => cell,
+            _ => return None,
         };
         let incarnation = current::pin_for(&cell.header, self.incarnation);
         (incarnation != self.incarnation).then(|| Self {
@@ -325,7 +326,7 @@ impl<A: Actor> RawRef<A> {
         token: FencingToken,
     ) -> Result<(), CastError<A::Message>> {
         let mut incarnation = self.incarnation;
-        if current::is_dependent() {
+        if current::may_need_pin(&cell.header) {
             incarnation = current::pin_for(&cell.header, incarnation);
         }
         if !cell.header.accepts(incarnation) {

@@ -183,6 +183,8 @@ pub(crate) enum Happened {
     Exited(ExitReason),
     /// See [`Exit::Excused`].
     ExitedExcused(ExitReason),
+    /// See [`Exit::HandsOn`].
+    ExitedWithCasts(ExitReason),
     /// The child has ended by `stop_after_idle`.
     ExitedIdle,
 }
@@ -253,6 +255,7 @@ impl Report {
         let event = self.event(match exit {
             Exit::Ended(reason) => Happened::Exited(reason.clone()),
             Exit::Excused(reason) => Happened::ExitedExcused(reason.clone()),
+            Exit::HandsOn(reason) => Happened::ExitedWithCasts(reason.clone()),
             Exit::Idle => Happened::ExitedIdle,
             Exit::Ignored => Happened::Ignored,
             Exit::NotStarted(reason) => Happened::StartFailed(reason.clone()),

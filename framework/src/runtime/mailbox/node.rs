@@ -253,6 +253,27 @@ impl<T> NodeList<T> {
         self.0 = node;
     }
 
+    /// Puts the messages of `other` before these, in reverse order.
+    pub(super) fn push_reversed(&mut self, other: &mut Self) {
+        while let Some(message) = other.pop() {
+            self.push(message);
+        }
+    }
+
+    /// Moves the messages that `keeps` rejects to `rejected`, where the last one comes first.
+    pub(super) fn retain(&mut self, keeps: &mut dyn FnMut(&mut T) -> bool, rejected: &mut Self) {
+        let mut kept = Self::EMPTY;
+        while let Some(mut message) = self.pop() {
+            let to = if keeps(&mut message) {
+                &mut kept
+            } else {
+                &mut *rejected
+            };
+            to.push(message);
+        }
+        self.push_reversed(&mut kept);
+    }
+
     #[cold]
     fn drop_all(&mut self) {
         while let Some(message) = self.pop() {

@@ -183,6 +183,7 @@ impl<T> Mailbox<T> {
 
     /// Returns the next message from the batch, which is refilled from the mailbox. `None` when
     /// there is no message now.
+    #[cfg(test)]
     pub(crate) fn try_next(&self, batch: &mut Batch<T>) -> Option<T> {
         let next = self.next(batch);
         if next.is_none() {
@@ -249,36 +250,52 @@ impl<T> Mailbox<T> {
         is_awaited: impl Fn(&mut T) -> bool,
         is_barrier: impl Fn(&T) -> bool,
     ) -> bool {
-        let mut earlier = std::mem::replace(&mut batch.messages, NodeList::EMPTY);
-        if let Some(mut first) = earlier.pop() {
+        if let Some(mut first) = batch.messages.pop() {
             let is_next = is_urgent(&first) && is_awaited(&mut first);
-            earlier.push(first);
+            batch.messages.push(first);
             if is_next {
-                batch.messages = earlier;
                 return true;
             }
         }
-        self.take(batch);
-        // This avoids a sort, whose code would be compiled again for each actor type.
-        let (mut newest_first, mut has_awaited, mut has_barrier) = (NodeList::EMPTY, false, false);
-        while let Some(mut message) = earlier.pop().or_else(|| batch.messages.pop()) {
-            has_awaited |= is_urgent(&message) && is_awaited(&mut message);
-            has_barrier |= is_barrier(&message);
-            newest_first.push(message);
-        }
-        let mut overtaking = NodeList::EMPTY;
-        while let Some(message) = newest_first.pop() {
-            if has_awaited && !has_barrier && is_urgent(&message) {
-                overtaking.push(message);
-            } else {
-                batch.messages.push(message);
-            }
-        }
-        let mut overtaking = overtaking.reversed();
-        while let Some(message) = overtaking.pop() {
-            batch.messages.push(message);
+        self.take_behind(batch);
+        let (mut has_awaited, mut has_barrier, mut urgent) = (false, false, NodeList::EMPTY);
+        let look = &mut |message: &mut T| {
+            has_awaited |= is_urgent(message) && is_awaited(message);
+            has_barrier |= is_barrier(message);
+            true
+        };
+        batch.messages.retain(look, &mut urgent);
+        if has_awaited && !has_barrier {
+            batch.messages.retain(&mut |it| !is_urgent(it), &mut urgent);
+            batch.messages.push_reversed(&mut urgent);
         }
         has_awaited
+    }
+
+    /// Passes the waiting messages that `keeps` rejects to `remove`. The others stay in the batch,
+    /// in their order.
+    pub(crate) fn sift(
+        &self,
+        batch: &mut Batch<T>,
+        keeps: &mut dyn FnMut(&mut T) -> bool,
+        remove: impl Fn(T),
+    ) {
+        self.take_behind(batch);
+        let mut rejected = NodeList::EMPTY;
+        batch.messages.retain(keeps, &mut rejected);
+        let mut rejected = rejected.reversed();
+        while let Some(message) = rejected.pop() {
+            self.free(1);
+            remove(message.into_inner());
+        }
+    }
+
+    /// Moves all messages into the batch, behind those that it has.
+    fn take_behind(&self, batch: &mut Batch<T>) {
+        let mut earlier = NodeList::EMPTY;
+        earlier.push_reversed(&mut batch.messages);
+        self.take(batch);
+        batch.messages.push_reversed(&mut earlier);
     }
 
     /// Moves all messages into an empty batch. The same atomic operation frees the room of the

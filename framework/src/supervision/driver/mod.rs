@@ -189,7 +189,13 @@ impl Driver {
                 self.state.handle_exited_excused(now, key, &reason);
                 ("exited", Err(StartError::Failed(reason)))
             }
-            Happened::Exited(reason) | Happened::ExitedExcused(reason) => {
+            Happened::ExitedWithCasts(reason) if expired.is_none() => {
+                self.state.handle_exited_with_casts(now, key, &reason);
+                ("exited", Err(StartError::Failed(reason)))
+            }
+            Happened::Exited(reason)
+            | Happened::ExitedExcused(reason)
+            | Happened::ExitedWithCasts(reason) => {
                 self.state
                     .handle_exited(now, key, expired.as_ref().unwrap_or(&reason));
                 ("exited", Err(StartError::Failed(reason)))

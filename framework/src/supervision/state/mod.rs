@@ -227,6 +227,21 @@ impl<E> StateMachine<E> {
         }
     }
 
+    /// Handles a child that has stopped itself, and has left casts for its next incarnation. It
+    /// becomes dormant, so that those casts start it, which does not count as a restart. That also
+    /// holds for a child that was asked to stop, which keeps its deadline.
+    pub(crate) fn handle_exited_with_casts(&mut self, now: Instant, key: Key, reason: &ExitReason) {
+        match self.child_state(key) {
+            Some(ChildState::Running) if self.is_ending() || !self.restarts_groups() => {
+                self.commands.push_back(Command::StartDormant(key));
+            }
+            Some(ChildState::Stopping) => {
+                (self.commands).extend([Command::StartDormant(key), Command::Stop(key)]);
+            }
+            _ => self.handle_exited(now, key, reason),
+        }
+    }
+
     pub(crate) fn handle_exited(&mut self, now: Instant, key: Key, reason: &ExitReason) {
         match self.child_state(key) {
             Some(ChildState::Running) => match &self.phase {

@@ -156,7 +156,7 @@ impl<A: Actor> KeyedActors<A> {
     ///
     /// - The start fails, the actor is not found within 30 s, or the cast is too long for another
     ///   node. `#[undelivered]` gets it on this node.
-    /// - The actor fails or stops itself while the cast is on its way or in the mailbox, or its
+    /// - The actor fails while the cast is on its way or in the mailbox, or its
     ///   `shutdown` time ends before it has come to the cast.
     /// - One of the two nodes ends, or their connection is lost.
     ///

@@ -65,10 +65,10 @@ pub(super) fn dormant_end(
     (!(may_wait && (header.has_senders(task) || has_messages()))).then(|| signal.reason())
 }
 
-/// Returns the lowest signal that interrupts the start of an actor. A move lets a dormant actor
-/// finish its start, because the message that has woken it may be an accepted cast.
+/// Returns the lowest signal that interrupts the start of an actor. A move lets an actor finish a
+/// start that follows an orderly end, because accepted casts may wait for that start.
 pub(super) fn start_interrupted_by(header: &Header) -> Signal {
-    if header.lease().is_some() && header.last_exit() == Some(ExitReason::Shutdown) {
+    if header.lease().is_some() && header.last_exit().is_some_and(|it| it.is_expected()) {
         Signal::LeaseExpired
     } else {
         Signal::Stop

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::Exit;
+use super::own_stop::hand_on_casts;
 use super::runner::{CodeRunner, Runner};
 use crate::actor::cell::state::{ActorState, TimeSlice, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
@@ -11,6 +12,7 @@ use crate::actor::request::Refusal;
 use crate::actor::{Actor, Value};
 use crate::header::Header;
 use crate::header::exit::{ExitReason, log_failure};
+use crate::header::policy::Restart;
 use crate::header::signals::Signal;
 use crate::metrics;
 use crate::runtime::memory::pooled_future::PooledFuture;
@@ -18,9 +20,15 @@ use crate::runtime::memory::pooled_future::PooledFuture;
 /// Prepares the end of an actor that has a store or *dependents* (tasks, threads or children),
 /// before its mailbox is drained.
 #[cold]
-pub(super) fn begin_end(mut cx: AnyContext<'_>, exit: &mut Exit) {
+pub(super) fn begin_end(
+    mut cx: AnyContext<'_>,
+    restart: Restart,
+    has_handled: bool,
+    exit: &mut Exit,
+) {
     cx.close_attachments();
     cx.excuse(exit);
+    hand_on_casts(&mut cx, restart, has_handled, exit);
 }
 
 /// Ends the message loop, and refuses the messages that the actor will not handle any more.
@@ -42,7 +50,7 @@ pub(super) fn end_messages<A: Actor>(cell: &ActorCell<A>, inbox: &mut Inbox<A>, 
     // If the supervisor asked for the stop, waiting messages get `Shutdown`, even if the last
     // handler was killed or panicked. That reason lets a redirected ref send its calls to the
     // actor's next location.
-    cell.drain(inbox, || {
+    cell.drain(inbox, matches!(exit, Exit::HandsOn(_)), || {
         Refusal::Exited(if cell.header.signals.has_shutdown() {
             ExitReason::Shutdown
         } else {
