@@ -12,20 +12,21 @@ use tokio::time::sleep;
 use super::seconds;
 use crate::Outcome;
 
-static FIRST: Name<Tally> = Name::new("first");
-static KEYS: Name<Tally> = Name::new("keys");
-static CHILDREN: Name<ClusterSupervisor<Tally, ()>> = Name::new("children");
+pub(super) static FIRST: Name<Tally> = Name::new("first");
+pub(super) static KEYS: Name<Tally> = Name::new("keys");
+pub(super) static CHILDREN: Name<ClusterSupervisor<Tally, ()>> = Name::new("children");
 
 const ROUND_TRIP: Duration = Duration::from_millis(80);
 const IDLE_TIME: Duration = Duration::from_secs(2);
 
 thread_local! {
-    static STARTS: Cell<u32> = const { Cell::new(0) };
+    pub(super) static STARTS: Cell<u32> = const { Cell::new(0) };
+    pub(super) static STOPS_AT_START: Cell<bool> = const { Cell::new(false) };
     static ADDED: Cell<u32> = const { Cell::new(0) };
 }
 
 #[actor(mailbox = 8)]
-struct Tally {
+pub(super) struct Tally {
     /// The number of casts that have arrived without a gap.
     #[autosaved]
     count: u32,
@@ -35,7 +36,10 @@ struct Tally {
 #[actor]
 impl Tally {
     #[init]
-    fn open() -> Self {
+    fn open(cx: &mut Context<Self>) -> Self {
+        if STOPS_AT_START.get() {
+            cx.stop();
+        }
         STARTS.set(STARTS.get() + 1);
         Self {
             count: 0,
@@ -94,13 +98,24 @@ impl Tally {
         }
     }
 
+    pub(super) fn stop(&self, cx: &mut Context<Self>) {
+        cx.stop();
+    }
+
+    /// Casts to itself for as long as this instance runs.
+    pub(super) async fn spin(&mut self, cx: &mut Context<Self>) {
+        sleep(Duration::from_millis(10)).await;
+        self.count += 1;
+        cx.me().spin().cast().expect("the tally has room");
+    }
+
     pub(super) fn increment(&mut self) {
         self.count += 1;
     }
 }
 
 #[actor(restart = temporary)]
-struct Worker(ActorRef<Tally>);
+pub(super) struct Worker(ActorRef<Tally>);
 
 #[actor]
 impl Worker {
@@ -122,7 +137,7 @@ impl Worker {
 
 /// Starts three regions. The singleton runs in the west, and the other actors in the west or the
 /// south. The node in the east casts.
-async fn start(actors_max: i64) -> Result<TestCluster, SimulationError> {
+pub(super) async fn start(actors_max: i64) -> Result<TestCluster, SimulationError> {
     let program = |node: ClusterBuilder| {
         node.singleton(FIRST, Tally::spec().stop_after_idle(10 * IDLE_TIME))
             .keyed(KEYS, |_| Tally::spec().stop_after_idle(IDLE_TIME))

@@ -14,6 +14,7 @@ mod combinations;
 mod ends;
 mod model;
 mod other_keys;
+mod own_stops;
 mod player;
 mod store;
 mod stuck;
