@@ -36,7 +36,7 @@ pub(crate) enum Item<A: Actor> {
     End(u32),
 }
 
-/// What an item means to an incarnation that ends.
+/// The meaning of an item to an incarnation that ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ItemKind {
     /// A message from outside that is answered or confirmed.

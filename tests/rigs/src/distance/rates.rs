@@ -55,7 +55,7 @@ async fn quorate(testbed: &mut Testbed<'_>) -> Outcome {
         let limit = options.geography.majority_ms(testbed.region_of(node));
         let calls = match target {
             Target::Singleton => "Saves a second of one singleton",
-            _ => SAVES_OF_A_KEY,
+            Target::Keys(..) => SAVES_OF_A_KEY,
         };
         let row = print_rate(QUORATE, calls, &saves, callers, limit);
         let row = format!("{row} … a read meanwhile");

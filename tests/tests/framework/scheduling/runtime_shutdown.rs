@@ -144,7 +144,7 @@ fn a_call_from_another_runtime_fails_when_the_actors_runtime_shuts_down() {
         });
         called
     });
-    // The actor may still run when the runtime drops its supervisor, and then refuses the call itself.
+    // The actor may still run when the runtime drops its supervisor, and then refuses the call.
     let refusals = [CallError::Gone, CallError::Exited(ExitReason::Shutdown)];
     assert!(refusals.map(Err).contains(&called), "{called:?}");
     assert!(!ActorRef::is_alive(&waiter));

@@ -16,7 +16,7 @@ use crate::header::policy::Restart;
 use crate::header::signals::Signal;
 use crate::mutations::ActorMutation;
 
-/// Refuses the items of the mailbox that a filter rejects, and lets a further message wake the loop.
+/// Refuses the mailbox's items that a filter rejects, and lets a further message wake the loop.
 /// Returns whether the mailbox has room.
 pub(super) type Sift<'a> = dyn FnMut(&mut dyn FnMut(ItemKind) -> bool) -> bool + 'a;
 
@@ -66,7 +66,7 @@ pub(super) fn poll_demand(
     let has_room = sift(&mut |item| {
         has_cast |= item == ItemKind::Cast;
         has_call |= item == ItemKind::Call;
-        // What a keyed actor has sent to itself must not depend on whether others start it again.
+        // The fate of a keyed actor's own casts must not depend on whether others start it again.
         item != ItemKind::Own || restart == Restart::Permanent
     });
     // The wait for a sender must hold up neither a caller, nor that sender itself.
