@@ -2,7 +2,7 @@
 
 use crate::message::fingerprint;
 use crate::remote::protocol::session;
-use crate::remote::wire::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Kind};
+use crate::remote::wire::header::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Kind};
 
 const SPECIFICATION: &str = include_str!("../../../../docs/internals/wire-format.md");
 
