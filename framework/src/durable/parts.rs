@@ -19,8 +19,8 @@ use crate::actor::outputs::{self, GateWriter, Pipeline};
 use crate::actor::start::watch::HookWatch;
 use crate::header::exit::ExitReason;
 use crate::storage::{
-    AttemptAnswer, Change, Contents, OpenRecord, Receipts, ReceivedAttempt, SaveError, StoredState,
-    Storing,
+    AttemptAnswer, Change, Contents, OpenRecord, Receipts, ReceivedAttempt, RecordWrite, SaveError,
+    StoredState,
 };
 
 /// The parts of an incarnation that has a store.
@@ -79,12 +79,12 @@ impl Durable {
 
     /// Writes these changes together with the receipt, which proves that the present message was
     /// handled. Within the gate, the write is only queued, and a separate task carries it out.
-    pub(super) fn write(&mut self, mut changes: Vec<Change>) -> Storing<Contents> {
+    pub(super) fn write(&mut self, mut changes: Vec<Change>) -> RecordWrite {
         changes.extend(self.receipts.receipt());
         self.write_without_receipt(changes)
     }
 
-    pub(super) fn write_without_receipt(&mut self, changes: Vec<Change>) -> Storing<Contents> {
+    pub(super) fn write_without_receipt(&mut self, changes: Vec<Change>) -> RecordWrite {
         self.feeds.collect(&changes);
         if let Some((_, state)) = Change::last_state(&changes) {
             self.autosave.origin = state.map_or(FieldOrigin::Forgotten, |_| FieldOrigin::Record);

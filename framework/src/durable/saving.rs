@@ -15,7 +15,7 @@ use crate::message::form::Form;
 use crate::message::schema::Schema;
 use crate::mutations::ActorMutation;
 use crate::storage::{
-    Change, Contents, DueTime, EntryChange, SaveError, SavedMessage, Storing, millis, millis_of,
+    Change, DueTime, EntryChange, RecordWrite, SaveError, SavedMessage, millis, millis_of,
 };
 
 /// The longest name of a reminder.
@@ -52,7 +52,7 @@ struct Write {
 enum Progress {
     /// The changes so far, or the error of the first change that cannot be saved.
     Collecting(Result<Vec<Change>, SaveError>),
-    Writing(Storing<Contents>),
+    Writing(RecordWrite),
     /// A checkpoint waits for the confirmation of its write.
     Confirming(Flushing),
     Ended,

@@ -57,12 +57,12 @@ pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
 pub use self::clock::{ClockFuture, WallClock};
 pub(crate) use self::clock::{ClockReading, millis, millis_of, time_of};
 pub(crate) use self::entries::{
-    ActorEntries, EntryChange, PAGE_ROWS_MAX, SaveGate, UnwrittenRecord,
+    ActorEntries, EntryChange, PAGE_ROWS_MAX, SaveGate, UnconfirmedSave, UnwrittenRecord,
 };
 pub use self::error::SaveError;
 pub use self::inspect::{EntryFacts, SavedEntries, UnsentFacts};
 pub use self::open_record::REMINDERS_MAX;
-pub(crate) use self::open_record::{MakeCourier, OpenRecord};
+pub(crate) use self::open_record::{MakeCourier, OpenRecord, RecordWrite};
 pub(crate) use self::outbox::{
     BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, EffectJob,
     EffectOutcome, ItemBatch, ItemRefusal, Mark, Receivers, SUPERSEDED, SavedEffect, SendBatch,

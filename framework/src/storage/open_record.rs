@@ -15,12 +15,16 @@ use super::{
 };
 use crate::header::exit::ExitReason;
 use crate::mutations::ActorMutation;
+use crate::runtime::memory::pooled_future::PooledFuture;
 
 /// The greatest number of reminders of one actor. Each save writes all of them.
 pub const REMINDERS_MAX: usize = 1_024;
 
 /// Creates the courier when the record first needs one, which most records never do.
 pub(crate) type MakeCourier = Box<dyn Fn() -> Option<Courier> + Send + Sync>;
+
+/// A write of a record, which returns the new contents.
+pub(crate) type RecordWrite = PooledFuture<'static, Result<Contents, SaveError>>;
 
 /// A store, and the contents of the last record that the store has confirmed.
 pub(crate) struct OpenRecord {
@@ -106,10 +110,11 @@ impl OpenRecord {
         changes: Vec<Change>,
         serving: Option<u64>,
         gate: Option<Arc<dyn SaveGate>>,
-    ) -> Storing<Contents> {
-        let applying = self.apply(changes, serving);
+    ) -> RecordWrite {
+        // The free list takes each of these two futures, but they are too large for it as one.
+        let applying = PooledFuture::new(self.apply(changes, serving));
         let (store, entries) = (Arc::clone(&self.store), self.entries().cloned());
-        Box::pin(async move {
+        PooledFuture::new(async move {
             let (next, adds_value) = applying.await?;
             let record = UnwrittenRecord::new(&next, entries.clone());
             if let Some(entries) = entries {

@@ -36,6 +36,8 @@ pub(super) struct Gate<S, E> {
     /// The outputs of the running turn that have not joined yet. `None` between turns, and until an
     /// actor without a state stages a change.
     collected: Option<Collected<E>>,
+    /// The empty list of the last turn's outputs, whose memory the next turn takes over.
+    spare: Vec<(E, HeldKind)>,
     /// The state for the next write, with its size.
     unwritten: Option<(S, usize)>,
     joined: u64,
@@ -96,6 +98,7 @@ impl<S, E> Gate<S, E> {
     pub(super) fn new() -> Self {
         Self {
             collected: None,
+            spare: Vec::new(),
             unwritten: None,
             joined: 0,
             confirmed: 0,
@@ -161,7 +164,7 @@ impl<S, E> Gate<S, E> {
     /// Begins to collect the outputs of a turn.
     pub(super) fn enter(&mut self, borrows_field: bool) {
         self.collected = Some(Collected {
-            outputs: Vec::new(),
+            outputs: std::mem::take(&mut self.spare),
             borrows_field,
             has_staged: false,
             is_repeated: false,
@@ -277,7 +280,9 @@ impl<S, E> Gate<S, E> {
 
     pub(super) fn end_turn(&mut self) {
         self.join();
-        self.collected = None;
+        if let Some(collected) = self.collected.take() {
+            self.spare = collected.outputs;
+        }
     }
 
     /// Drops all that the running method has collected (G8).

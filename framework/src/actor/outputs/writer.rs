@@ -3,7 +3,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::future::poll_fn;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -21,7 +21,7 @@ use crate::header::current::Current;
 use crate::header::exit::{ExitReason, log_failure};
 use crate::header::{Header, HeaderRef, panics};
 use crate::runtime::erased::erased;
-use crate::storage::{SaveError, StateStore, Storing, UnwrittenRecord};
+use crate::storage::{SaveError, StateStore, Storing, UnconfirmedSave, UnwrittenRecord};
 
 /// The casts to an actor are given up when it has accepted none for this long. Otherwise an actor
 /// that is stuck would block its senders for ever.
@@ -164,16 +164,15 @@ struct Writing {
 impl Writing {
     async fn run(&self) {
         let (pipeline, origin) = (&*self.pipeline, self.origin);
-        // `beginning` is the write that waits for its place in the store's order of writes, and
-        // `begun` has the writes that have their places.
-        let mut beginning: Option<Storing<Storing<()>>> = None;
-        let mut begun: VecDeque<Storing<()>> = VecDeque::new();
+        // `beginning` is the write that waits for its place in the store's order of writes. Those
+        // that have their places are `oldest` and then `later`, so a lone write needs no queue.
+        let mut beginning = pin!(None);
+        let (mut oldest, mut later) = (None::<BegunWrite>, VecDeque::new());
         let mut lanes = CastLanes::default();
         loop {
-            if beginning.is_none() {
-                let state = pipeline.gate.lock().poll_write(origin.elapsed());
-                let store = Arc::clone(&self.store);
-                beginning = state.map(|state| Box::pin(begin_write(store, state)) as _);
+            if beginning.is_none() && pipeline.gate.lock().next_write_at().is_some() {
+                let record = pipeline.gate.lock().poll_write(origin.elapsed());
+                beginning.set(record.map(|it| begin_write(&*self.store, it)));
             }
             poll_fn(|task| {
                 self.release(&mut lanes, task);
@@ -191,44 +190,45 @@ impl Writing {
                 .filter(|_| beginning.is_none());
             tokio::select! {
                 biased;
-                written = outcome(begun.front_mut()) => {
-                    begun.pop_front();
+                written = outcome(oldest.as_mut().map(|it| it.writing.as_mut())) => {
+                    let ended = std::mem::replace(&mut oldest, later.pop_front());
                     match written {
-                        Ok(()) => pipeline.gate.lock().confirm_write(),
+                        Ok(()) => {
+                            ended.expect("its write has just ended").save.confirm();
+                            pipeline.gate.lock().confirm_write();
+                        }
                         Err(error) => self.fail(error),
                     }
                 }
-                ordered = outcome(beginning.as_mut()) => {
-                    beginning = None;
+                ordered = outcome(beginning.as_mut().as_pin_mut()) => {
+                    beginning.set(None);
                     match ordered {
-                        Ok(write) => begun.push_back(write),
+                        Ok(write) if oldest.is_none() => oldest = Some(write),
+                        Ok(write) => later.push_back(write),
                         Err(error) => self.fail(error),
                     }
                 }
                 count = poll_fn(|task| lanes.poll(task)) => pipeline.gate.lock().left(count),
                 () = pipeline.work.notified() => {}
-                () = sleep_until(origin + next_write.unwrap_or_default()), if next_write.is_some() => {}
+                () = async { sleep_until(origin + next_write.unwrap_or_default()).await }, if next_write.is_some() => {}
             }
             tokio::task::coop::consume_budget().await;
         }
     }
 
     fn release(&self, lanes: &mut CastLanes, task: &mut Context<'_>) {
-        let released: Vec<_> = {
-            let mut gate = self.pipeline.gate.lock();
-            std::iter::from_fn(|| gate.poll_release()).collect()
-        };
-        let mut left = released.len();
-        for output in released {
-            match output {
-                // A panic of a hand-written encoder loses only its own reply.
-                GatedOutput::Answer(answer) => drop(panics::caught(|| answer(Ok(())))),
-                GatedOutput::Cast(to, cast) => {
-                    left -= usize::from(lanes.send(to, cast, task).is_pending());
+        let gate = &self.pipeline.gate;
+        for output in std::iter::from_fn(|| gate.lock().poll_release()) {
+            let has_left = match output {
+                GatedOutput::Answer(answer) => {
+                    // A panic of a hand-written encoder loses only its own reply.
+                    drop(panics::caught(|| answer(Ok(()))));
+                    true
                 }
-            }
+                GatedOutput::Cast(to, cast) => lanes.send(to, cast, task).is_ready(),
+            };
+            gate.lock().left(usize::from(has_left));
         }
-        self.pipeline.gate.lock().left(left);
     }
 
     fn fail(&self, error: SaveError) {
@@ -244,21 +244,28 @@ pub(crate) fn log_not_saved(header: &Header, error: &SaveError) {
     log_failure!(header, WARN, "an actor starts again from its last saved state", %error);
 }
 
-/// Gives a record its place in the store's order of writes. Returns a future for the rest of the
-/// write.
+/// A write that has its place in the store's order of writes.
+struct BegunWrite {
+    writing: Storing<()>,
+    save: UnconfirmedSave,
+}
+
 async fn begin_write(
-    store: Arc<dyn StateStore>,
+    store: &dyn StateStore,
     record: UnwrittenRecord,
-) -> Result<Storing<()>, SaveError> {
+) -> Result<BegunWrite, SaveError> {
     let (state, save) = record.finish();
     let writing = store.begin_save(state).await?;
-    Ok(Box::pin(async { writing.await.map(|()| save.confirm()) }))
+    Ok(BegunWrite { writing, save })
 }
 
 /// Waits for an operation of the store, or for ever if `step` is `None`. A panic of the store
 /// becomes an error.
-async fn outcome<T>(step: Option<&mut Storing<T>>) -> Result<T, SaveError> {
-    let Some(step) = step else {
+async fn outcome<T, F>(step: Option<Pin<&mut F>>) -> Result<T, SaveError>
+where
+    F: Future<Output = Result<T, SaveError>> + ?Sized,
+{
+    let Some(mut step) = step else {
         return std::future::pending().await;
     };
     let polled = poll_fn(|task| panics::poll_caught(step.as_mut(), task)).await;
