@@ -45,8 +45,7 @@ pub trait Stateful<S: Storable>: Actor {
     /// Encodes a state that replaces `saved`.
     #[doc(hidden)]
     fn encode(state: &S, saved: Option<&StoredState>) -> Result<StoredState, EncodeError> {
-        let _ = saved;
-        StoredState::try_of(state)
+        StoredState::replacing(saved, state)
     }
 }
 

@@ -23,6 +23,8 @@ pub const REMINDERS_MAX: usize = 1_024;
 /// Creates the courier when the record first needs one, which most records never do.
 pub(crate) type MakeCourier = Box<dyn Fn() -> Option<Courier> + Send + Sync>;
 
+static NO_EXTRAS: LazyLock<Extras> = LazyLock::new(Extras::default);
+
 /// A write of a record, which returns the new contents.
 pub(crate) type RecordWrite = PooledFuture<'static, Result<Contents, SaveError>>;
 
@@ -136,7 +138,7 @@ impl OpenRecord {
     /// Makes the result of a write the present contents.
     pub(crate) fn accept(&mut self, saved: Contents) {
         (self.state, self.number) = (saved.state, saved.number);
-        self.extras = (saved.extras != Extras::default()).then(|| Box::new(saved.extras));
+        self.extras = (saved.extras != *NO_EXTRAS).then(|| Box::new(saved.extras));
     }
 
     /// Returns the contents after these changes, and whether the changes add a value to the tail.
@@ -319,8 +321,7 @@ impl OpenRecord {
     }
 
     pub(super) fn extras(&self) -> &Extras {
-        static EMPTY: LazyLock<Extras> = LazyLock::new(Extras::default);
-        self.extras.as_deref().unwrap_or(&EMPTY)
+        self.extras.as_deref().unwrap_or(&NO_EXTRAS)
     }
 
     fn courier(&self) -> Option<Courier> {

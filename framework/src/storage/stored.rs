@@ -57,10 +57,16 @@ impl StoredState {
     /// # Errors
     /// A field with `#[message(serde)]` or a hand-written rkyv impl has refused its value.
     pub fn try_of<T: Storable>(state: &T) -> Result<Self, EncodeError> {
-        Ok(Self::with_schema(
-            T::STORED_SCHEMA.own(),
-            &archive_of(state)?,
-        ))
+        Self::replacing(None, state)
+    }
+
+    /// Encodes a state that is probably about as large as the `saved` one.
+    pub(crate) fn replacing<T: Storable>(
+        saved: Option<&Self>,
+        state: &T,
+    ) -> Result<Self, EncodeError> {
+        let archive = archive_with_room(state, saved.map_or(0, |it| it.bytes.len()))?;
+        Ok(Self::with_schema(T::STORED_SCHEMA.own(), &archive))
     }
 
     /// Returns whether the state was saved as a `T`.
@@ -158,9 +164,13 @@ impl<'a> StoredData<'a> {
 
 /// Returns the archive of a value, with its refs in their saved form.
 pub(crate) fn archive_of<T: Storable>(value: &T) -> Result<AlignedVec, EncodeError> {
+    archive_with_room(value, 0)
+}
+
+fn archive_with_room<T: Storable>(value: &T, bytes: usize) -> Result<AlignedVec, EncodeError> {
     // Allocates in advance, because an empty vector has a dangling pointer, and some processors are
     // very slow when rkyv writes its padding there, even if that is zero bytes long.
-    let mut archive = AlignedVec::with_capacity(64);
+    let mut archive = AlignedVec::with_capacity(bytes.max(64));
     Form::Saved.scope(|| value.encode_stored(&mut FrameBuf::new(&mut archive, usize::MAX)))?;
     Ok(archive)
 }

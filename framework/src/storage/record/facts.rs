@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use super::key_receipts::ReplyFacts;
-use super::packed::{Contents, Reminder};
+use super::packed::{Contents, Extras, Reminder};
 use crate::storage::{StoredState, time_of};
 
 /// The facts about one saved reminder.
@@ -56,8 +56,8 @@ impl From<Reminder> for ReminderFacts {
 impl StoredState {
     /// Lists the reminders. Returns an empty list for a damaged record.
     pub fn reminder_facts(&self) -> Vec<ReminderFacts> {
-        let reminders = self.extras().unwrap_or_default().reminders;
-        reminders.into_iter().map(ReminderFacts::from).collect()
+        let facts = |it: Extras| it.reminders.into_iter().map(ReminderFacts::from).collect();
+        self.extras().map(facts).unwrap_or_default()
     }
 
     /// Lists the idempotency keys that lie in the record itself, and not among its entries.
