@@ -1,5 +1,6 @@
 //! One node, with its carts. In a flood, it also has the callers.
 
+use std::cell::Cell;
 use std::path::Path;
 use std::time::Instant;
 
@@ -22,7 +23,7 @@ pub(super) static BYSTANDER: Name<Cart> = Name::new("bystander");
 pub(super) struct Cart {
     #[autosaved]
     contents: Vec<u8>,
-    calls: u64,
+    calls: Cell<u64>,
 }
 
 #[actor]
@@ -31,7 +32,7 @@ impl Cart {
     fn open(#[autosaved] saved: Vec<u8>) -> Self {
         Self {
             contents: saved,
-            calls: 0,
+            calls: Cell::new(0),
         }
     }
 
@@ -44,10 +45,11 @@ impl Cart {
         self.contents = contents;
     }
 
-    /// Returns the number of such calls since the start of this actor.
-    pub(super) fn count(&mut self) -> u64 {
-        self.calls += 1;
-        self.calls
+    /// Returns the number of such calls since the start of this actor. With `&mut self`, the first
+    /// call would give the key a record.
+    pub(super) fn count(&self) -> u64 {
+        self.calls.update(|it| it + 1);
+        self.calls.get()
     }
 }
 
