@@ -8,7 +8,7 @@ use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
 use crate::durable::events::InvalidPosition;
 use crate::durable::{NotFound, ReadError};
-use crate::runtime::private_text::{PrivateText, TextKind, format_error};
+use crate::runtime::private_text::{TextKind, format_error};
 use crate::storage::SaveError;
 use crate::subscription::SubscriptionError;
 use crate::supervision::UncleanExit;
@@ -33,7 +33,7 @@ pub enum Error {
     Cast(Arc<str>),
     /// A listener, a session or a lookup failed. The text is that of the error in
     /// [`remote`](crate::remote).
-    #[error("{}", PrivateText(.0))]
+    #[error("{0}")]
     Remote(Arc<str>),
     /// The system was shut down, but the handlers of these actors do not yield and still run.
     #[error(
@@ -116,9 +116,22 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
             },
         };
         match kind {
-            TextKind::Plain => Self::new(status, text),
-            TextKind::Busy => Self::busy(status, &text),
-            TextKind::Private | TextKind::Panic => Self::private(status, &text),
+            TextKind::Plain if is_refusal(any) => Self::new(status, text),
+            // An error of the program may have wrapped `Busy`, and added a text of its own.
+            TextKind::Busy => Self::busy(status, &CallError::Busy.to_string()),
+            _ => Self::private(status, &text),
         }
     }
+}
+
+/// Returns whether an error has one of our types whose texts are written for clients. The text of
+/// any other error may have a secret, such as the password in a URL.
+fn is_refusal(error: &dyn std::any::Any) -> bool {
+    error.is::<CallError>()
+        || error.is::<SaveError>()
+        || error.is::<ReadError>()
+        || error.is::<StreamError>()
+        || error.is::<SubscriptionError>()
+        || error.is::<InvalidPosition>()
+        || error.is::<NotFound>()
 }

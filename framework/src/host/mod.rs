@@ -187,7 +187,6 @@ pub use crate::storage::{ClockFuture, WallClock};
 // The texts of errors.
 #[cfg(feature = "tls")]
 pub use crate::remote::transport::tls::crypto_provider;
-pub use crate::runtime::private_text::PrivateText;
 pub use crate::runtime::text::without_bom;
 
 // Deliberate faults.

@@ -24,7 +24,6 @@ use super::{PeerCheck, driver};
 use crate::actor::system::System;
 use crate::id::NodeId;
 use crate::runtime::erased::erased;
-use crate::runtime::private_text::PrivateText;
 
 /// The delay between the connection attempts to two consecutive addresses of a node.
 const NEXT_ADDR_DELAY: Duration = Duration::from_millis(250);
@@ -108,7 +107,7 @@ impl ConnectOptions {
 #[non_exhaustive]
 pub enum ConnectError {
     /// The connection could not be made, or failed during the handshake.
-    #[error("cannot connect to {}: {source}", PrivateText(.addr))]
+    #[error("cannot connect to {addr}: {source}")]
     Io {
         /// The address.
         addr: SocketAddr,
@@ -116,7 +115,7 @@ pub enum ConnectError {
         source: io::Error,
     },
     /// One of the two ends does not accept the other's certificate.
-    #[error("{}: {reason}", PrivateText(.addr))]
+    #[error("{addr}: {reason}")]
     Untrusted {
         /// The address.
         addr: SocketAddr,
@@ -126,20 +125,20 @@ pub enum ConnectError {
         is_unknown_issuer: bool,
     },
     /// Connecting and the handshake took longer than [`ConnectOptions::timeout`].
-    #[error("{} did not answer in time", PrivateText(.addr))]
+    #[error("{addr} did not answer in time")]
     Timeout {
         /// The address.
         addr: SocketAddr,
     },
     /// The other end closed the connection without an answer. Its listener is closing, or too many
     /// silent connections came at the same time.
-    #[error("{} closed the connection without an answer", PrivateText(.addr))]
+    #[error("{addr} closed the connection without an answer")]
     Closed {
         /// The address.
         addr: SocketAddr,
     },
     /// The answer does not follow this protocol.
-    #[error("{}: {source}", PrivateText(.addr))]
+    #[error("{addr}: {source}")]
     Garbage {
         /// The address.
         addr: SocketAddr,
@@ -147,7 +146,7 @@ pub enum ConnectError {
         source: FrameError,
     },
     /// One of the two ends refused the other.
-    #[error("{}: {source}", PrivateText(.addr))]
+    #[error("{addr}: {source}")]
     Refused {
         /// The address.
         addr: SocketAddr,

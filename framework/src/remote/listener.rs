@@ -39,7 +39,6 @@ use crate::id::NodeId;
 use crate::runtime::erased::erased;
 use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::runtime::private_text::PrivateText;
 
 /// The most connections that may be in their handshake at one time. When one more arrives, the
 /// oldest of them is closed.
@@ -135,16 +134,15 @@ impl ListenOptions {
 pub enum BindError {
     /// The address can be reached from other machines, and the listener has no certificates.
     #[error(
-        "{} can be reached from other machines, so the listener needs certificates; give it some \
-         by `ListenOptions::tls`, or listen on a loopback address (127.0.0.1 or ::1)",
-        PrivateText(.addr)
+        "{addr} can be reached from other machines, so the listener needs certificates; give it some \
+         by `ListenOptions::tls`, or listen on a loopback address (127.0.0.1 or ::1)"
     )]
     NotLoopback {
         /// The address.
         addr: SocketAddr,
     },
     /// The operating system refused.
-    #[error("cannot listen on {}: {source}", PrivateText(.addr))]
+    #[error("cannot listen on {addr}: {source}")]
     Io {
         /// The address.
         addr: SocketAddr,

@@ -25,7 +25,7 @@ pub(crate) enum TextKind {
 /// A text that may contain a path, an address, or an error message of a database or of a failed
 /// actor.
 #[derive(Debug)]
-pub struct PrivateText<T>(pub T);
+pub(crate) struct PrivateText<T>(pub(crate) T);
 
 impl<T: fmt::Display> fmt::Display for PrivateText<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -2,7 +2,6 @@
 
 use std::io;
 
-use quorate::host::PrivateText;
 use quorate::remote::{BindError, LookupError};
 
 use crate::certificates::CertificatesError;
@@ -17,14 +16,14 @@ use crate::sharding::InvalidName;
 #[non_exhaustive]
 pub enum ClientError {
     /// The certificates that `[tls]` names cannot be used.
-    #[error("{}", PrivateText(.0))]
+    #[error("{0}")]
     Certificates(#[source] CertificatesError),
     /// No node answered. The text has the reason for each node.
-    #[error("no node of the cluster answers: {}", PrivateText(.0))]
+    #[error("no node of the cluster answers: {0}")]
     NoNode(String),
     /// The credential is revoked, has expired, has no role, or was issued from a different secret
     /// than the cluster's. The text has the reason.
-    #[error("the cluster refuses the credential: {}; get a new one", PrivateText(.0))]
+    #[error("the cluster refuses the credential: {0}; get a new one")]
     Refused(String),
 }
 
@@ -36,7 +35,7 @@ pub enum FindError {
     #[error("no live node {0} is known; `Cluster::members` lists those that are")]
     NoMember(String),
     /// The node cannot be reached.
-    #[error("cannot reach the node {node}: {}", PrivateText(.reason))]
+    #[error("cannot reach the node {node}: {reason}")]
     Unreachable {
         /// Its name, `region/node`.
         node: String,

@@ -29,9 +29,9 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// error type of its own. With the feature `axum`, a route can return it too. Like `anyhow::Error`,
 /// it does not implement [`Error`] itself.
 ///
-/// An HTTP response never contains the text of a panic or of a failed actor. Nor does it contain a
-/// path, an address or a database's message from the error of a call, a save, a read or a
-/// connection. The response has an id instead, under which the text is logged.
+/// An HTTP response has the text of [`new`](Self::new), or that of a refused call, save, read or
+/// subscription. It has no other text that came by `?`, and none of a panic, a failed actor or a
+/// store. The response has an id instead, under which the text is logged.
 ///
 /// | Error | Status |
 /// | --- | --- |

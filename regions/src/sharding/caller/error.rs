@@ -1,7 +1,6 @@
 //! The reasons why a request for records fails.
 
 use quorate::CallError;
-use quorate::host::PrivateText;
 
 const OLD_RELEASE: &str =
     "the node that holds the shard has an older release of Quorate; finish the upgrade first";
@@ -23,13 +22,13 @@ pub enum ReadError {
     )]
     UnknownType,
     /// The state has the right type and cannot be decoded, for this reason.
-    #[error("the saved state is damaged: {}", PrivateText(.0))]
+    #[error("the saved state is damaged: {0}")]
     Damaged(String),
     /// The node that holds the shard has a release of Quorate without this request.
     #[error("{OLD_RELEASE}")]
     OldRelease,
     /// The store failed or may not be used, for this reason.
-    #[error("{}", PrivateText(.0))]
+    #[error("{0}")]
     Store(String),
     /// No holder of the shard answered within 30 s.
     #[error("no holder of the shard has answered; try again: {0}")]
@@ -57,7 +56,7 @@ pub enum ForgetError {
     OldRelease,
     /// The store failed or may not be used, for this reason. The record stays, but the actor may
     /// have ended.
-    #[error("the key was not deleted: {}", PrivateText(.0))]
+    #[error("the key was not deleted: {0}")]
     Store(String),
     /// It is unknown whether the key was deleted. Try again.
     #[error("nobody knows whether the key was deleted; forget it again: {0}")]

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use futures_util::future::join_all;
 use quorate::durable::{SaveError, StoredState};
-use quorate::host::{CastLimits, PrivateText, admit_request};
+use quorate::host::{CastLimits, admit_request};
 use quorate::message::Storable;
 use quorate::{Actor, ActorRef, CallError, ExitReason};
 
@@ -301,7 +301,7 @@ pub enum StartChildError<A: Actor> {
     /// The child did not start, for this reason. The list is unchanged. It contains this id only if
     /// an earlier child has the id, and its
     /// [arguments have an unknown type](crate::ClusterBuilder::arguments_from).
-    #[error("the child did not start: {}", PrivateText(.0))]
+    #[error("the child did not start: {0}")]
     Failed(String),
     /// The caller is a method with `&mut self` of an autosaved actor, and an undo of its turn could
     /// not take the start back. Nothing has changed.

@@ -127,13 +127,18 @@ async fn no_answer_has_a_path_an_address_or_the_text_of_a_database() {
 }
 
 #[tokio::test]
-async fn the_texts_of_a_program_stay() {
+async fn a_text_is_shown_only_if_the_program_or_quorate_has_written_it_for_clients() {
     // An earlier text for operators must not count against the next error.
     drop(SaveError::Failed(DETAIL.to_owned()).to_string());
-    let own = io::Error::other("sold out");
-    assert_eq!(answer(own).await, (503, "sold out".to_owned()));
+    let refusal = (503, "no reply within the deadline".to_owned());
+    assert_eq!(answer(CallError::Timeout).await, refusal);
     let own = HandlerError::new(404, "no cart");
     assert_eq!(answer(own).await, (404, "no cart".to_owned()));
-    let (_, text) = answer(CheckoutError(CallError::Timeout)).await;
-    assert_eq!(text, "no checkout: no reply within the deadline");
+
+    let (status, text) = answer(io::Error::other("mysql://shop:password@db")).await;
+    assert!(status == 503 && !text.contains("password"), "{text}");
+    for wrapped in [CallError::Timeout, CallError::Busy] {
+        let (status, text) = answer(CheckoutError(wrapped)).await;
+        assert!(status == 503 && !text.contains("checkout"), "{text}");
+    }
 }
