@@ -137,12 +137,13 @@ impl Parts {
             let mut cfgs = cfgs(&field.attrs);
             cfgs.extend(variant_cfgs.clone());
             let (comment, is_private) = (comment::summary(&field.attrs), is_private(&field.attrs));
+            let is_pub = matches!(field.vis, syn::Visibility::Public(_));
             let (shape, schema) = self.shape_and_schema(field, &cfgs);
             self.shapes.push(quote!(#cfgs #shape));
             let is_ignorable = self.is_ignorable(field, &schema, &cfgs);
             quote! {
                 #cfgs
-                __quorate::SchemaField { name: #name, comment: #comment, is_ignorable: #is_ignorable, is_private: #is_private, schema: #schema }
+                __quorate::SchemaField { name: #name, comment: #comment, is_ignorable: #is_ignorable, is_private: #is_private, is_pub: #is_pub, schema: #schema }
             }
         });
         quote!(&[#(#fields),*])

@@ -15,7 +15,7 @@ use crate::json_reply::{is_ref, is_stream};
 pub(super) const PROBLEM: &str = "Problem";
 
 /// A JSON Schema, or the reason why a reply cannot be given to a client.
-type Described = Result<Value, &'static str>;
+type Described = Result<Value, String>;
 
 pub(super) struct Components {
     /// For each type name, the *shapes* (hashes of the structure) of all types with that name.
@@ -56,18 +56,22 @@ impl Components {
         Ok(match *schema {
             _ if is_ref(schema) => {
                 return Err(
-                    "its reply has a ref to an actor; mark that field `#[message(private)]`, or return another type",
+                    "its reply has a ref to an actor; mark that field `#[message(private)]`, or return another type".to_owned(),
                 );
             }
             _ if is_stream(schema) => {
-                return Err("its reply has a stream; list the method by `stream` or `events`");
+                return Err(
+                    "its reply has a stream; list the method by `stream` or `events`".to_owned(),
+                );
             }
             // Clients see a `Position` only in its text form, as the id of a server-sent event.
             // They could not use the fields of the struct.
             Schema::Named(RustName::Plain("Position"), ..)
                 if Layout::of(schema).shape == Position::SHAPE =>
             {
-                return Err("it takes or returns a `Position`; use the text of that instead");
+                return Err(
+                    "it takes or returns a `Position`; use the text of that instead".to_owned(),
+                );
             }
             Schema::Named(name, comment, named) => return self.named(name, comment, named),
             Schema::Word(word) => self.word(word),
@@ -101,7 +105,7 @@ impl Components {
             Schema::Struct(fields) => self.fields(fields)?,
             Schema::Enum(variants) => self.variants(None, variants)?,
             Schema::Actor(_) | Schema::Arguments(..) | Schema::Opaque(_) => {
-                return Err("one of its types has no JSON");
+                return Err("one of its types has no JSON".to_owned());
             }
         })
     }
@@ -123,6 +127,9 @@ impl Components {
 
     fn named(&mut self, name: RustName, comment: &str, schema: &Schema) -> Described {
         let name = component_name(name);
+        if let Schema::Struct(fields) = schema {
+            check_visibility(&name, fields)?;
+        }
         let name = match self.shapes.get(&name) {
             Some(shapes) if shapes.len() > 1 => format!("{name}_{:016x}", Layout::of(schema).shape),
             _ => name,
@@ -189,7 +196,7 @@ impl Components {
                 None => form,
             })
         });
-        Ok(json!({ "oneOf": forms.collect::<Result<Vec<_>, &str>>()? }))
+        Ok(json!({ "oneOf": forms.collect::<Result<Vec<_>, String>>()? }))
     }
 
     fn word(&self, word: &str) -> Value {
@@ -225,6 +232,20 @@ impl Components {
             "socket" => example("10.0.0.1:80"),
             _ => json!({ "type": "string" }),
         }
+    }
+}
+
+/// Refuses a struct that hides a field from other Rust code, but not from clients. A struct without
+/// any `pub` field says nothing about what may be seen.
+fn check_visibility(name: &str, fields: &[SchemaField]) -> Result<(), String> {
+    let unmarked = fields.iter().find(|it| !it.is_pub && !it.is_private);
+    match unmarked {
+        Some(field) if fields.iter().any(|it| it.is_pub) => Err(format!(
+            "clients would see the field `{}` of `{name}`, which is not `pub` like others; mark it \
+             `#[message(private)]`, or make it `pub`",
+            field.name
+        )),
+        _ => Ok(()),
     }
 }
 

@@ -39,8 +39,7 @@ pub(super) fn document(
             let why = format!("{first} takes the same requests; give one of them another path");
             return Err(mistake(why));
         }
-        paths[path][verb] =
-            describe(operation, &mut components).map_err(|why| mistake(why.to_owned()))?;
+        paths[path][verb] = describe(operation, &mut components).map_err(mistake)?;
     }
     let mut schemas = components.into_schemas();
     schemas.insert(PROBLEM.to_owned(), problem_details());
@@ -52,7 +51,7 @@ pub(super) fn document(
     }))
 }
 
-fn describe(operation: &Operation, components: &mut Components) -> Result<Value, &'static str> {
+fn describe(operation: &Operation, components: &mut Components) -> Result<Value, String> {
     let text = json!({ "type": "string", "minLength": 1 });
     let in_path = operation.path_parameters();
     let mut parameters: Vec<_> = in_path
@@ -106,7 +105,7 @@ fn responses(
     reply: &ReplyForm,
     item: Option<&ReplyForm>,
     components: &mut Components,
-) -> Result<Value, &'static str> {
+) -> Result<Value, String> {
     let success = match item {
         None => response(
             "The reply.",

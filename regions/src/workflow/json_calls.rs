@@ -207,6 +207,7 @@ const fn content(schema: &'static Schema) -> SchemaField {
         comment: "",
         is_ignorable: false,
         is_private: false,
+        is_pub: false,
         schema,
     }
 }

@@ -45,6 +45,8 @@ pub struct SchemaField {
     pub is_ignorable: bool,
     /// Whether the JSON for a client leaves it out. This mark is not stored.
     pub is_private: bool,
+    /// Whether it has a plain `pub`. That is not stored either.
+    pub is_pub: bool,
     /// Its type.
     pub schema: &'static Schema,
 }

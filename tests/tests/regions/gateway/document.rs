@@ -143,6 +143,35 @@ fn a_route_that_would_be_unsafe_or_cannot_work_is_refused_with_its_remedy() {
     }
 }
 
+#[message]
+struct Profile {
+    pub name: String,
+    password_hash: String,
+}
+
+#[message]
+struct MarkedProfile {
+    pub name: String,
+    #[message(private)]
+    password_hash: String,
+}
+
+#[test]
+fn a_field_that_is_less_visible_than_others_needs_a_decision() {
+    let unmarked = async |_, _: User, (): ()| Ok(Vec::<Profile>::new());
+    let document = Gateway::<()>::new().write("/a", unmarked).openapi("a", "1");
+    let refusal = document.expect_err("it is refused").to_string();
+    assert!(
+        refusal.contains("`password_hash` of `Profile`"),
+        "{refusal}"
+    );
+
+    let marked = async |_, _: User, (): ()| Ok(Vec::<MarkedProfile>::new());
+    let document = Gateway::<()>::new().write("/a", marked).openapi("a", "1");
+    let document = document.expect("it is accepted").to_string();
+    assert!(document.contains("MarkedProfile") && !document.contains("password_hash"));
+}
+
 #[test]
 fn a_name_that_the_node_has_not_registered_is_refused() {
     simulate(async || {
