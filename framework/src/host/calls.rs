@@ -85,11 +85,15 @@ fn saved_form(
     Ok(Body::from_buf(archive))
 }
 
-/// Returns the methods of the actors with this name. The list is empty if the system has not
-/// registered the name.
-pub fn methods_of(system: &System, name: &RefName) -> Vec<OwnMethod> {
-    let interface = system.interface_of(name);
-    interface.map(|it| (it.methods)()).unwrap_or_default()
+/// Returns the methods of the actors with this name. With `only_pub`, leaves out those that lack a
+/// plain `pub`. The list is empty if the system has not registered the name.
+pub fn methods_of(system: &System, name: &RefName, only_pub: bool) -> Vec<OwnMethod> {
+    let Some(interface) = system.interface_of(name) else {
+        return Vec::new();
+    };
+    let mut methods = (interface.methods)();
+    methods.retain(|it| !only_pub || !interface.private.contains(&it.id));
+    methods
 }
 
 /// Calls one of the [methods](methods_of) of the actor with a name, whose type the caller does not

@@ -133,9 +133,15 @@ impl SessionGuard for Principal {
         let (name, key) = access.ref_name.unzip();
         let label = name.map(label_in).or(access.registered);
         let key = key.filter(|it| !it.is_empty());
-        self.check_use(Right::Call, label, || {
-            action(label.unwrap_or(access.actor)).key(key)
-        })
+        let action = || action(label.unwrap_or(access.actor)).key(key);
+        self.check_use(Right::Call, label, action)?;
+        if access.is_private() && !self.has(Right::CallPrivate) {
+            return Err(self.deny(
+                &action(),
+                "a client may call only methods with a plain `pub`",
+            ));
+        }
+        Ok(())
     }
 
     fn allows_ref(&self, name: Option<&str>) -> bool {

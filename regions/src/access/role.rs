@@ -30,6 +30,8 @@ pub(crate) enum Right {
     Locate,
     /// Using the program's actors, its cluster supervisors and its indexes.
     Call,
+    /// Calling the methods that lack a plain `pub`, such as those for reminders and answers.
+    CallPrivate,
     /// Seeing the status and the metrics, without keys.
     View,
     /// Seeing the keys in the status and in the tree of a node.
@@ -73,6 +75,7 @@ impl AccessRole {
         match right {
             Right::Locate => true,
             Right::Call => matches!(self, Self::Client | Self::Operator),
+            Right::CallPrivate => self == Self::Operator,
             Right::View => self != Self::Client,
             Right::SeeKeys => !matches!(self, Self::Client | Self::Viewer),
             Right::Read => matches!(self, Self::Backup | Self::Operator),

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate::host::{EncodedCall, JsonStyle, OwnMethod, Schema, call_by_name, methods_of};
-use quorate::{CallError, message};
+use quorate::{CallError, ReplyPort, message};
 use serde::{Deserialize, Serialize};
 
 use super::names;
 use super::node::{AdminNode, AdminReply, BAD_REQUEST, NO_ANSWER, NOT_FOUND, json};
-use crate::access::with_place;
+use crate::access::{Principal, Right, with_place};
 use crate::config::nearest;
 use crate::json_reply::{
     CallEnd, REFUSED_ARGUMENTS, ReplyForm, comment_and_arguments, is_ref, is_stream,
@@ -50,6 +50,14 @@ pub(crate) struct CallRequest {
     pub(crate) timeout: Duration,
 }
 
+/// The parts of an actor that the sender of a command may use.
+#[derive(Clone, Copy)]
+pub(super) struct CallRights {
+    sees_private_fields: bool,
+    /// Whether the methods without a plain `pub` exist for the sender.
+    has_private_methods: bool,
+}
+
 /// A method as `quorate methods` lists it. `arguments` and `reply` describe its types as text.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct JsonMethod {
@@ -80,6 +88,18 @@ enum Callable {
     Workflow(WorkflowMethod),
 }
 
+impl CallRights {
+    /// Returns the rights of the sender of a request. A node has all of them.
+    pub(super) fn of<T>(reply: &ReplyPort<T>) -> Self {
+        let sender = Principal::of(reply);
+        let has = |right| sender.as_ref().is_none_or(|it| it.has(right));
+        Self {
+            sees_private_fields: has(Right::Read),
+            has_private_methods: has(Right::CallPrivate),
+        }
+    }
+}
+
 impl CallableNames {
     pub(crate) fn add(&mut self, name: &PlacedName, has_keys: bool) {
         let name = CallableName {
@@ -99,13 +119,22 @@ impl AdminNode {
         name.map_or(typed, |it| it.label).to_owned()
     }
 
-    pub(super) fn methods(&self, name: &str) -> AdminReply {
-        let methods = self.methods_of(self.callable(name)?)?;
+    pub(super) fn methods(&self, name: &str, rights: CallRights) -> AdminReply {
+        let methods = self.methods_of(self.callable(name)?, rights)?;
         json(&methods.iter().map(Callable::listed).collect::<Vec<_>>())
     }
 
     /// Makes a call, and returns its [`JsonCallEnd`].
-    pub(super) async fn call(&self, name: &str, call: CallRequest, style: JsonStyle) -> AdminReply {
+    pub(super) async fn call(
+        &self,
+        name: &str,
+        call: CallRequest,
+        rights: CallRights,
+    ) -> AdminReply {
+        let style = JsonStyle {
+            hides_private: !rights.sees_private_fields,
+            quotes_wide_integers: false,
+        };
         let found = self.callable(name)?;
         let refused = |why| (BAD_REQUEST, why);
         let key = match (&call.key, found.has_keys) {
@@ -116,7 +145,7 @@ impl AdminNode {
             (key, _) => Ok(key.as_deref().unwrap_or_default()),
         };
         let key = key.map_err(refused)?;
-        let method = choose(self.methods_of(found)?, name, &call.method)?;
+        let method = choose(self.methods_of(found, rights)?, name, &call.method)?;
         if let Some(why) = method.obstacle() {
             return Err(refused(format!("{} {why}", call.method)));
         }
@@ -162,7 +191,11 @@ impl AdminNode {
         all.get(&name).ok_or((NOT_FOUND, name))
     }
 
-    fn methods_of(&self, name: &CallableName) -> Result<Vec<Callable>, (u16, String)> {
+    fn methods_of(
+        &self,
+        name: &CallableName,
+        rights: CallRights,
+    ) -> Result<Vec<Callable>, (u16, String)> {
         let node = self.parts()?;
         #[cfg(feature = "workflows")]
         if let Some(kind) = name.label.split('@').next()
@@ -170,7 +203,7 @@ impl AdminNode {
         {
             return Ok(methods.iter().cloned().map(Callable::Workflow).collect());
         }
-        let methods = methods_of(&node.app, &name.refs.of(""));
+        let methods = methods_of(&node.app, &name.refs.of(""), !rights.has_private_methods);
         Ok(methods.into_iter().map(Callable::Actor).collect())
     }
 }

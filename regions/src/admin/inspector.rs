@@ -1,16 +1,16 @@
 //! The inspector: an actor on each node, which answers the command `quorate`, and the operators'
 //! requests that other nodes pass on.
 
-use quorate::host::{JsonStyle, erased};
+use quorate::host::erased;
 use quorate::prelude::*;
 
-use crate::access::{Principal, Right};
+use crate::access::Principal;
 use crate::hosting::UnsentRequest;
 use crate::id::SingletonScope;
 use crate::sharding::KeyAction;
 
 use super::audited::AuditedCommand;
-use super::calls::CallRequest;
+use super::calls::{CallRequest, CallRights};
 use super::node::{AdminNode, AdminReply, json, metrics};
 use super::state::StateRequest;
 use super::workflows::WorkflowRequest;
@@ -273,19 +273,20 @@ impl Inspector {
     /// Returns the methods of a name, as JSON.
     pub(crate) fn methods(&mut self, name: String, reply: ReplyPort<AdminReply>) {
         let command = AuditedCommand::methods(&name, self.node.label_to_call(&name));
-        self.carry_out(command, reply, |node| async move { node.methods(&name) });
+        let rights = CallRights::of(&reply);
+        self.carry_out(
+            command,
+            reply,
+            |node| async move { node.methods(&name, rights) },
+        );
     }
 
-    /// Calls an actor, and returns the outcome as JSON. Only a role that may read saved data sees
-    /// private fields.
+    /// Calls an actor, and returns the outcome as JSON.
     pub(crate) fn call(&mut self, name: String, call: CallRequest, reply: ReplyPort<AdminReply>) {
         let command = AuditedCommand::call(&name, self.node.label_to_call(&name), &call);
-        let style = JsonStyle {
-            hides_private: Principal::of(&reply).is_some_and(|it| !it.has(Right::Read)),
-            quotes_wide_integers: false,
-        };
+        let rights = CallRights::of(&reply);
         self.carry_out(command, reply, |node| async move {
-            node.call(&name, call, style).await
+            node.call(&name, call, rights).await
         });
     }
 

@@ -89,7 +89,7 @@ impl WorkflowActor {
         })
     }
 
-    pub(crate) fn start(
+    pub fn start(
         &mut self,
         input: Result<AnyValue, String>,
         cx: &mut Context<Self>,
@@ -112,7 +112,7 @@ impl WorkflowActor {
         Ok(true)
     }
 
-    pub(crate) fn signal(
+    pub fn signal(
         &mut self,
         signal: String,
         value: Result<AnyValue, String>,
@@ -140,7 +140,7 @@ impl WorkflowActor {
         Ok(true)
     }
 
-    pub(crate) fn cancel(&mut self, cx: &mut Context<Self>) -> Result<bool, HandlerError> {
+    pub fn cancel(&mut self, cx: &mut Context<Self>) -> Result<bool, HandlerError> {
         if self.status()?.stage.has_ended() || self.summary.is_committed {
             return Ok(false);
         }
@@ -150,7 +150,7 @@ impl WorkflowActor {
         Ok(true)
     }
 
-    pub(crate) fn status(&self) -> Result<WorkflowStatus, HandlerError> {
+    pub fn status(&self) -> Result<WorkflowStatus, HandlerError> {
         if self.saved().is_empty() {
             return Err(HandlerError::new(404, NO_WORKFLOW));
         }
@@ -162,7 +162,7 @@ impl WorkflowActor {
     }
 
     /// Returns the entries after so many. Only the page after the last one is empty.
-    pub(crate) fn history_page(&self, skipped: u64) -> Result<Vec<HistoryEntry>, HandlerError> {
+    pub fn history_page(&self, skipped: u64) -> Result<Vec<HistoryEntry>, HandlerError> {
         self.status()?;
         let (history, mut bytes) = (self.saved(), 0);
         let entries = history
@@ -177,11 +177,7 @@ impl WorkflowActor {
         Ok(page.collect())
     }
 
-    pub(crate) async fn events(
-        &self,
-        after: Position,
-        cx: &mut Context<Self>,
-    ) -> Events<Vec<Entry>> {
+    pub async fn events(&self, after: Position, cx: &mut Context<Self>) -> Events<Vec<Entry>> {
         match cx.last_number(HISTORY) {
             0 => Events::refused(NO_WORKFLOW),
             last => cx.events(HISTORY, after, last).await,

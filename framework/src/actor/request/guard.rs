@@ -39,6 +39,8 @@ pub struct ActorAccess<'a> {
     pub registered: Option<&'static str>,
     /// The way in which the peer uses the actor.
     pub kind: AccessKind,
+    /// The id of the method that a `once` call or a durable message carries.
+    carried: Option<u64>,
     interface: &'static Interface,
 }
 
@@ -63,6 +65,14 @@ impl ActorAccess<'_> {
         let mut methods = (self.interface.methods)().into_iter();
         Some(methods.find(|it| it.id == id)?.name)
     }
+
+    /// Returns whether the request would run a method that lacks a plain `pub`.
+    pub fn is_private(&self) -> bool {
+        let (AccessKind::Call(id) | AccessKind::Cast(id)) = self.kind else {
+            return false;
+        };
+        self.interface.private.contains(&self.carried.unwrap_or(id))
+    }
 }
 
 /// A peer whose session has a guard.
@@ -72,13 +82,20 @@ pub(crate) struct GuardedPeer {
 }
 
 impl GuardedPeer {
-    pub(crate) fn check(&self, to: &dyn Endpoint, kind: AccessKind) -> Result<(), Arc<str>> {
+    /// Asks the guard. `carried` is the id of the method within a `once` call or a durable message.
+    pub(crate) fn check(
+        &self,
+        to: &dyn Endpoint,
+        kind: AccessKind,
+        carried: Option<u64>,
+    ) -> Result<(), Arc<str>> {
         let (header, interface) = (to.to_header(), to.interface());
         let access = ActorAccess {
             actor: interface.name,
             ref_name: header.named().map(|it| it.name.parts()),
             registered: header.registered_name(),
             kind,
+            carried,
             interface,
         };
         self.guard.check(&access).map_err(Arc::from)

@@ -33,8 +33,8 @@ pub(crate) use self::encoded::AnyRef;
 pub use self::encoded::{EncodedCall, FailedCall};
 pub(crate) use self::unnamed::courier_of;
 use crate::actor::request::CallError;
-use crate::message::shape;
-use crate::storage::AttemptAnswer;
+use crate::message::{Body, decode_reply, shape};
+use crate::storage::{AttemptAnswer, DurableAttempt};
 
 /// The message id of every attempt of a `once` call. It cannot clash with a method's id, because no
 /// method can have this name.
@@ -44,6 +44,19 @@ const ID: u64 = shape::message_id("quorate", "once-only call");
 #[inline]
 pub(crate) fn is_attempt(id: u64) -> bool {
     id == ID || id == DURABLE_ID
+}
+
+/// Returns the id of the method that an attempt would run on an actor with this wire name. `None`
+/// if the request is no attempt, or is malformed and so runs nothing.
+pub(crate) fn carried_method(actor: &str, id: u64, body: &Body) -> Option<u64> {
+    match id {
+        ID => Some(decode_reply::<Attempt>(body).ok()?.id),
+        DURABLE_ID => {
+            let message = decode_reply::<DurableAttempt>(body).ok()?.take_message();
+            Some(shape::message_id(actor, &message.method))
+        }
+        _ => None,
+    }
 }
 
 /// One attempt of a call.
@@ -77,7 +90,6 @@ impl AttemptAnswer {
 mod tests {
     use super::*;
     use crate::message::Message;
-    use crate::storage::DurableAttempt;
 
     /// The values must not change, because nodes of all earlier releases that have `once` send
     /// them.

@@ -61,7 +61,7 @@ impl Promises {
         let KeyRequest { owner, key } = request.ok_or(Refusal::Malformed)?;
         if let Some((peer, to)) = guarded.zip(system.nodes().exported(owner)) {
             let open = AccessKind::Call(shape::message_id(to.interface().name, OPEN_METHOD));
-            peer.check(&*to, open).map_err(Refusal::Denied)?;
+            peer.check(&*to, open, None).map_err(Refusal::Denied)?;
         }
         let bytes = cost(body);
         let has_room =

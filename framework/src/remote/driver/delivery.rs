@@ -136,7 +136,7 @@ impl Delivery {
             }
         }
         if let Some(peer) = &self.guarded
-            && let Err(refusal) = peer.check_request(&self.system, head)
+            && let Err(refusal) = peer.check_request(&self.system, head, body)
         {
             self.refuse(head, refusal);
             return true;

@@ -33,7 +33,13 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             .messages
             .iter()
             .map(|message| method::incoming(actor, message));
-        quote!(::core::option::Option::Some(::quorate::__private::ActorWire { methods: &[#(#methods),*] }))
+        let private = (actor.messages.iter())
+            .filter(|it| !matches!(it.vis, syn::Visibility::Public(_)))
+            .map(|message| method::message_id(actor, message));
+        quote!(::core::option::Option::Some(::quorate::__private::ActorWire {
+            methods: &[#(#methods),*],
+            private: &[#(#private),*],
+        }))
     };
     let names = actor
         .messages

@@ -248,6 +248,12 @@ fn outgoing(actor: &Actor, name: &str) -> TokenStream {
     }
 }
 
+/// Generates the id of a message, as an entry of a list.
+pub(super) fn message_id(actor: &Actor, message: &Message) -> TokenStream {
+    let (cfgs, ty, name) = (cfgs(message), &actor.ty, message.stored_name());
+    quote!(#cfgs ::quorate::__private::shape::message_id(<#ty as ::quorate::Actor>::NAME, #name))
+}
+
 /// Generates the receiver's side: an entry of the actor's table of messages.
 pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
     let (cfgs, method, envelope, variant) = (

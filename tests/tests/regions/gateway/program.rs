@@ -22,7 +22,7 @@ static PAYMENTS: Table<u64, Receipt> = Table::new("payments");
 /// Only the first paragraph is in the document.
 #[message]
 #[derive(Clone)]
-pub(crate) struct Receipt {
+pub struct Receipt {
     /// The sum of all payments.
     total: u64,
     payer: String,
@@ -31,7 +31,7 @@ pub(crate) struct Receipt {
 }
 
 #[message]
-pub(crate) enum Declined {
+pub enum Declined {
     OverLimit { limit: u64 },
     Unsaved(SaveError),
 }
@@ -42,7 +42,7 @@ pub(crate) struct Wallet(#[autosaved] u64);
 #[actor(name = "tests::gateway::Wallet")]
 impl Wallet {
     /// Takes a payment.
-    pub(crate) fn pay(
+    pub fn pay(
         &mut self,
         payer: &str,
         cents: u64,

@@ -39,6 +39,25 @@ async fn a_client_calls_actors_but_neither_reads_nor_deletes_their_records() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_an_operator_calls_a_method_without_a_plain_pub() {
+    let site = Site::new();
+    let (_cluster, ()) = tokio::join!(site.start(), site.issue_roles());
+    let client = site.client("client").await;
+    for purse in [client.keyed(PURSES).get("ann"), client.singleton(VAULT)] {
+        drop(purse.mark_paid().cast());
+        assert!(is_denied(&purse.mark_paid().await));
+        assert!(is_denied(&purse.mark_paid().once("a").await));
+        assert_eq!(purse.total().await, Ok(4711));
+    }
+    let (_, methods) = site.run("client", "methods vault").await;
+    assert!(methods.contains("total") && !methods.contains("mark_paid"));
+    for role in ["client", "operator"] {
+        site.run(role, "call vault mark_paid").await;
+    }
+    assert_eq!(client.singleton(VAULT).total().await, Ok(5711));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_client_with_names_reaches_no_other_actor_even_by_a_ref() {
     let site = Site::new();
     let (cluster, ()) = tokio::join!(

@@ -61,6 +61,10 @@ impl Purse {
         self.0
     }
 
+    pub(crate) fn mark_paid(&mut self) {
+        self.0 += 1_000;
+    }
+
     pub fn total(&self) -> u64 {
         self.0
     }
