@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use quorate::host::without_bom;
 use serde::Deserialize;
 
-use super::role::{AccessRole, RoleGrant};
+use super::role::{AccessRole, Right, RoleGrant};
 use crate::id::hash;
 
 /// The most bytes of revoked names that a node shares with the other nodes.
@@ -40,6 +40,20 @@ pub(crate) struct TokenEntry {
     pub(crate) role: AccessRole,
     /// The file with the token. A relative path is resolved from the folder of the access file.
     pub(crate) file: PathBuf,
+}
+
+impl TokenEntry {
+    /// Fails if the token is too powerful for an address at which it would be sent unencrypted.
+    pub(crate) fn check_unencrypted(&self) -> Result<(), String> {
+        if self.role.has(Right::Read) {
+            return Err(format!(
+                "the role {} would cross the network unencrypted; set `cert` and `key` in [admin], \
+                 or `behind_tls_proxy = true` if a proxy encrypts",
+                self.role.as_str()
+            ));
+        }
+        Ok(())
+    }
 }
 
 #[derive(Default, Deserialize)]
@@ -82,7 +96,7 @@ impl AccessFile {
         let mut certificates = BTreeMap::new();
         for (pattern, it) in written.certificates {
             let in_section = |why| format!("[certificates.{pattern:?}]: {why}");
-            let grant = RoleGrant::new(it.role, it.names).map_err(in_section)?;
+            let grant = RoleGrant::written(it.role, it.names).map_err(in_section)?;
             if pattern.strip_prefix("*.").unwrap_or(&pattern).contains('*') {
                 return Err(in_section("`*` can only be the first label".to_owned()));
             }
@@ -211,6 +225,7 @@ mod tests {
             ("[certificates.a]\nrole = 'client'\nname = ['x']", "line 3"),
             ("[certificates.a]\nrole = 'readonly'", "unknown variant"),
             ("[certificates.a]\nrole = 'backup'\nnames = []", "client"),
+            ("[certificates.a]\nrole = 'client'", "needs the `names`"),
             ("[certificates.'a*']\nrole = 'viewer'", "first label"),
             ("[tokens.a]\nrole = 'client'\nfile = 'a'", "no calls"),
         ] {

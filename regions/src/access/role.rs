@@ -114,6 +114,19 @@ impl RoleGrant {
         Ok(Self { role, names })
     }
 
+    /// Creates a grant as an operator writes it. A client needs names, of which `*` stands for all.
+    pub(crate) fn written(
+        role: AccessRole,
+        names: Option<BTreeSet<String>>,
+    ) -> Result<Self, String> {
+        if role == AccessRole::Client && names.is_none() {
+            return Err("a client needs the `names` of its actors, or \"*\" for all".to_owned());
+        }
+        let mut grant = Self::new(role, names)?;
+        grant.names.take_if(|it| it.contains("*"));
+        Ok(grant)
+    }
+
     /// Returns whether the grant covers the actors with a label such as `carts` or `carts@eu`. An
     /// actor without a name is covered only by a grant that is not limited to names.
     pub(super) fn covers(&self, label: Option<&str>) -> bool {

@@ -40,10 +40,11 @@ impl LoadedToken {
     /// apart.
     ///
     /// A token keeps its `last` value after a temporary read error, such as a lack of file
-    /// descriptors.
+    /// descriptors. `is_unencrypted` says whether tokens cross the network without TLS.
     pub(crate) fn read_all(
         file: &AccessFile,
         path: &Path,
+        is_unencrypted: bool,
         last: &[Self],
         problems: &mut Vec<String>,
     ) -> Vec<Self> {
@@ -51,6 +52,10 @@ impl LoadedToken {
             |name: &str, why: String| format!("the token `{name}` is not accepted: {why}");
         let mut all = Vec::new();
         for (name, entry) in file.tokens.iter().filter(|it| !file.has_revoked(it.0)) {
+            if is_unencrypted && let Err(why) = entry.check_unencrypted() {
+                problems.push(refusal(name, why));
+                continue;
+            }
             let path = path.parent().unwrap_or(path).join(&entry.file);
             let (text, role) = (std::fs::read_to_string(&path), entry.role);
             let is_unread = text.as_ref().is_err_and(may_pass);

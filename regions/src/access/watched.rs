@@ -58,6 +58,8 @@ struct LoadedAccess {
 struct AccessPaths {
     file: Option<PathBuf>,
     own_token: Option<(PathBuf, AccessRole)>,
+    /// Whether tokens cross the network without TLS.
+    is_unencrypted: bool,
 }
 
 impl WatchedAccess {
@@ -278,8 +280,11 @@ impl AccessPaths {
             };
             Some((admin.token_file.clone()?, role))
         });
-        let file = config.cluster.access_file.clone();
-        Self { file, own_token }
+        Self {
+            file: config.cluster.access_file.clone(),
+            own_token,
+            is_unencrypted: config.has_unencrypted_http(),
+        }
     }
 
     async fn watch(self, sender: watch::Sender<LoadedAccess>) {
@@ -356,7 +361,8 @@ impl AccessPaths {
         };
         let (mut tokens, entries) = (last.tokens, last.file.as_ref().map(|it| &it.tokens));
         tokens.retain(|it| entries.and_then(|all| all.get(&it.name)) == file.tokens.get(&it.name));
-        next.tokens = LoadedToken::read_all(file, path, &tokens, &mut next.problems);
+        next.tokens =
+            LoadedToken::read_all(file, path, self.is_unencrypted, &tokens, &mut next.problems);
         next.problems.extend(file.doubts());
         next
     }

@@ -24,7 +24,7 @@ pub(super) struct IssueArguments {
     /// The role
     #[arg(long, value_parser = AccessRole::ALL.map(AccessRole::as_str))]
     role: String,
-    /// Limit a client to the actors of these names; NAME@PLACE stands for one place
+    /// The names whose actors a client may call; NAME@PLACE stands for one place, and * for all
     #[arg(long, value_delimiter = ',', value_name = "NAME,..", value_parser = label)]
     names: Vec<String>,
     /// The time until the credential ends, such as 12h or 90d
@@ -63,7 +63,7 @@ pub(super) async fn issue(config: &Config, it: IssueArguments) -> Result<String,
     let role = AccessRole::parse(&it.role).ok_or("there is no such role")?;
     let names = (!it.names.is_empty()).then(|| it.names.into_iter().collect());
     let (grant, end) = (
-        RoleGrant::new(role, names)?,
+        RoleGrant::written(role, names)?,
         wall_clock::now() + it.valid_for,
     );
     let pem = issue_credential(
@@ -90,6 +90,9 @@ pub(super) async fn issue(config: &Config, it: IssueArguments) -> Result<String,
 }
 
 fn label(text: &str) -> Result<String, String> {
+    if text == "*" {
+        return Ok(text.to_owned());
+    }
     if text.len() > ACTOR_NAME_BYTES_MAX {
         return Err(format!(
             "a certificate holds at most {ACTOR_NAME_BYTES_MAX} bytes of a name and its place; shorten the name or the place"

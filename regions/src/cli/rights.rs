@@ -18,10 +18,20 @@ pub(super) fn read_file(config: &Config) -> Result<io::Result<AccessFile>, Strin
         return Ok(Ok(AccessFile::default()));
     };
     match std::fs::read_to_string(path).map(|it| AccessFile::parse(&it)) {
-        Ok(Ok(file)) => Ok(Ok(file)),
+        Ok(Ok(file)) => check_tokens(config, &file).map(|()| Ok(file)),
         Ok(Err(why)) => Err(format!("{}: {why}", path.display())),
         Err(error) => Ok(Err(error)),
     }
+}
+
+/// Fails for a token that the node would refuse because its HTTP interface lacks TLS.
+fn check_tokens(config: &Config, file: &AccessFile) -> Result<(), String> {
+    if config.has_unencrypted_http() {
+        for (name, token) in file.tokens.iter().filter(|it| !file.has_revoked(it.0)) {
+            (token.check_unencrypted()).map_err(|why| format!("the token `{name}`: {why}"))?;
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn check(config: &Config, read: io::Result<AccessFile>, printer: &mut Printer<'_>) {
@@ -47,10 +57,6 @@ pub(super) fn check(config: &Config, read: io::Result<AccessFile>, printer: &mut
                 "a certificate with a name in tls_names",
                 "node and operator",
             );
-            if !has_file {
-                allow("each other certificate of tls.ca", "operator");
-                warnings.push("each certificate of tls.ca may read and change everything; give roles in cluster.access_file".to_owned());
-            }
         }
     }
     if let Some(admin) = &config.admin {
@@ -62,7 +68,13 @@ pub(super) fn check(config: &Config, read: io::Result<AccessFile>, printer: &mut
             Ok(found) => file = found,
             Err(error) => warnings.push(unchecked(path, &error)),
         }
-        LoadedToken::read_all(&file, path, &[], &mut warnings);
+        LoadedToken::read_all(
+            &file,
+            path,
+            config.has_unencrypted_http(),
+            &[],
+            &mut warnings,
+        );
         warnings.extend(file.doubts());
     }
     warnings.extend(missing_files(config));
@@ -122,7 +134,7 @@ fn check_http(
     } else if config.cluster.access_file.is_none() {
         allow("each HTTP request from a node's machine", READ_ONLY);
     }
-    if !admin.listen.ip().to_canonical().is_loopback() && admin.tls_files().is_none() {
+    if config.has_unencrypted_http() {
         warnings.push("HTTP tokens and answers cross the network unencrypted; set `cert` and `key` in [admin]".to_owned());
     }
 }

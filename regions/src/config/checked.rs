@@ -104,6 +104,11 @@ impl Config {
         section.is_none_or(|it| it.places.is_empty() || it.unplaced)
     }
 
+    /// Returns whether requests to `[admin]` cross the network without TLS.
+    pub(crate) fn has_unencrypted_http(&self) -> bool {
+        self.admin.as_ref().is_some_and(AdminConfig::is_unencrypted)
+    }
+
     /// Returns whether this node holds the leases of a name without running its actors (B11).
     pub(crate) fn is_paused(&self, name: &str) -> bool {
         self.node.paused.iter().any(|it| it == "*" || it == name)
@@ -111,6 +116,11 @@ impl Config {
 }
 
 impl AdminConfig {
+    pub(super) fn is_unencrypted(&self) -> bool {
+        let is_local = self.listen.ip().to_canonical().is_loopback();
+        !is_local && self.cert.is_none() && !self.behind_tls_proxy
+    }
+
     /// Returns the files with the certificate and its key, if the node answers over TLS.
     #[cfg(feature = "admin")]
     pub(crate) fn tls_files(&self) -> Option<(&std::path::PathBuf, &std::path::PathBuf)> {

@@ -227,6 +227,9 @@ section! {
         cert: Option<PathBuf> = { path, optional, example "/etc/shop/admin.pem" },
         /// The private key of that certificate, as PEM.
         key: Option<PathBuf> = { path, optional, example "/etc/shop/admin.key" },
+        /// Whether a proxy encrypts the requests. Without that or `cert`, an address that other
+        /// machines can reach takes no token that reads saved data or changes anything.
+        behind_tls_proxy: bool = { boolean, default false, example true },
     }
 }
 

@@ -127,7 +127,15 @@ fn admin(section: &Section, has_access_file: bool) -> Option<AdminConfig> {
         keys.cert.require();
         keys.key.require();
     }
-    keys.read()
+    let admin = keys.read()?;
+    if admin.write && admin.is_unencrypted() {
+        keys.write.report(ProblemKind::Conflict {
+            why: "an operator's token would cross the network unencrypted".to_owned(),
+            instead: "also `cert` and `key`, or `behind_tls_proxy = true` if a proxy encrypts"
+                .to_owned(),
+        });
+    }
+    Some(admin)
 }
 
 /// All sections `[singletons.NAME]`.

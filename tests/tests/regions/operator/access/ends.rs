@@ -74,8 +74,11 @@ async fn a_session_ends_with_its_credential() {
     let (peer, name) = loop {
         number += 1;
         let name = format!("brief-{number}");
-        site.issue(&name, &format!("--role client --valid-for {}s", 2 * number))
-            .await;
+        site.issue(
+            &name,
+            &format!("--role client --names * --valid-for {}s", 2 * number),
+        )
+        .await;
         if let Ok(peer) = connect(&site, "tool", site.tls(&name)).await {
             break (peer, name);
         }
@@ -97,7 +100,8 @@ fn a_client_warns_before_its_credential_expires() {
     runtime.block_on(Box::pin(async {
         let site = Site::new();
         let _cluster = site.start().await;
-        site.issue("web", "--role client --valid-for 60h").await;
+        site.issue("web", "--role client --names * --valid-for 60h")
+            .await;
         let _client = site.client("web").await;
         let warns = |line: &String| line.contains("this client expires within 3 days");
         until("the warning", async || log.take().into_iter().find(warns)).await;
@@ -126,6 +130,7 @@ async fn a_credential_has_no_secret_and_serves_neither_a_node_nor_another_cluste
             "issue second --role viewer --names lobby",
             "only the role client",
         ),
+        ("", "issue third --role client", "needs the `names`"),
     ] {
         let (exit, output) = site.run(credential, words).await;
         assert!(

@@ -78,10 +78,6 @@ async fn check_says_what_a_file_allows_and_warns_of_rights_without_a_limit() {
     for (site, words) in [
         (Site::plain(), "each process on a node's machine\toperator"),
         (
-            with_authority(&authority),
-            "each other certificate of tls.ca\toperator",
-        ),
-        (
             overlapping.with(|it| it.set("cluster.access_file", file)),
             "limits nothing",
         ),
@@ -111,4 +107,20 @@ async fn check_says_what_a_file_allows_and_warns_of_rights_without_a_limit() {
         .join()
         .await;
     assert!(matches!(joined, Err(JoinError::Access(_))));
+}
+
+#[tokio::test]
+async fn a_powerful_token_needs_tls_or_a_proxy_on_a_public_address() {
+    let public = |site: Site| site.with(|it| it.set("admin.listen", "0.0.0.0:9000"));
+    let own = public(Site::new()).with(|it| it.set("admin.token_file", "token"));
+    let listed = public(Site::new());
+    listed.write("access.toml", "tokens.a = { role = 'backup', file = 'a' }");
+    for site in [own.with(|it| it.set("admin.write", true)), listed] {
+        let (exit, output) = site.run("", "check @regions.toml").await;
+        let is_refused = exit == Exit::Problem && output.contains("behind_tls_proxy");
+        assert!(is_refused, "{output}");
+        let site = site.with(|it| it.set("admin.behind_tls_proxy", true));
+        let (exit, output) = site.run("", "check @regions.toml").await;
+        assert_eq!(exit, Exit::Well, "{output}");
+    }
 }

@@ -194,7 +194,8 @@ impl Site {
     /// Issues a credential for each role, with the name of that role.
     async fn issue_roles(&self) {
         for role in ROLES {
-            self.issue(role, &format!("--role {role}")).await;
+            let names = if role == "client" { " --names *" } else { "" };
+            self.issue(role, &format!("--role {role}{names}")).await;
         }
     }
 
