@@ -428,3 +428,27 @@ fn nothing_is_left_for_later_in_the_code() {
         ],
     );
 }
+
+/// A field with `%` reaches the log as it is, so a line break in it would forge a line. A string is
+/// quoted and escaped. The values that are listed here have types that cannot hold a user's text.
+#[test]
+fn no_free_text_is_logged_raw() {
+    let rule: Rule = |source| {
+        const CHECKED: &str = "by.address epoch file.display first formed.group formed.id from \
+            group header.id name next.name node path.display raft_group region \
+            region_set.version resource self.group self.incarnation.cell self.inner.id self.peer \
+            self.session.peer session.peer shard source target to";
+        let is_raw = |after: &str| {
+            let in_path = |it: char| it.is_ascii_lowercase() || it == '_' || it == '.';
+            let value = after.split(|it| !in_path(it)).next().unwrap_or_default();
+            !value.is_empty() && !CHECKED.split_whitespace().any(|it| it == value)
+        };
+        source.lines_with(|line| {
+            let fields = line.split(" %").skip(1).chain(line.split("(%").skip(1));
+            source.is_published_code() && fields.into_iter().any(is_raw)
+        })
+    };
+    let path = "regions/src/x.rs";
+    keeps(rule, &[(path, "warn!(%error)"), (path, "why = %it.text,")]);
+    allows(rule, &[(path, "warn!(%region, error = a % b)")]);
+}

@@ -177,7 +177,7 @@ impl WaitEdge {
             WARN,
             "a call has timed out in a circle of actors that wait for each other; make one of \
              these calls a cast",
-            %circle
+            circle
         );
     }
 

@@ -277,7 +277,7 @@ async fn accept(listener: ListeningSocket, shared: Arc<Shared>) {
             Ok(accepted) => accepted,
             Err(error) => {
                 if let Some(last_10s) = shared.overloads.count() {
-                    tracing::warn!(target: "quorate::remote", last_10s, %error, "accepting a connection failed");
+                    tracing::warn!(target: "quorate::remote", last_10s, error = error.to_string(), "accepting a connection failed");
                 }
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
@@ -366,7 +366,7 @@ async fn open_session(
             if matches!(error, HelloError::SameNode { .. }) {
                 // This is expected: discovery also returns a node's own address, which the node can
                 // recognise only by connecting to it.
-                tracing::debug!(target: "quorate::remote", %from, why = %error, "a connection was refused");
+                tracing::debug!(target: "quorate::remote", %from, why = error.to_string(), "a connection was refused");
             } else {
                 shared
                     .refusals

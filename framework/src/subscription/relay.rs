@@ -147,6 +147,6 @@ fn log_polling(error: &StreamError) {
     log_limited!(
         target: "quorate::subscription", WARN,
         "a subscription asks for its events again and again; let more subscriptions have equal arguments",
-        %error
+        error = error.to_string()
     );
 }

@@ -254,7 +254,7 @@ impl<T: Clone + Send + Sync + 'static> SharedCall<T> {
                 log_limited!(
                     target: "quorate::subscription", WARN,
                     "a subscription has waited 30 s for its actor, and keeps trying; check that the actor can start",
-                    to = ?topic.method, %error
+                    to = ?topic.method, error = error.to_string()
                 );
             }
         }

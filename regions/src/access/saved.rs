@@ -71,7 +71,7 @@ impl SavedRevocations {
             Ok(RevocationTable::default())
         };
         let table = table.unwrap_or_else(|error| {
-            tracing::error!(file = %path.display(), %error, "the saved revocations cannot be read, so only those of this node's access file hold until another node has answered; check the disk");
+            tracing::error!(file = %path.display(), error = error.to_string(), "the saved revocations cannot be read, so only those of this node's access file hold until another node has answered; check the disk");
             RevocationTable::default()
         });
         Self {

@@ -97,7 +97,10 @@ impl AdminNode {
         // This cannot fail, because a node joins its cluster only once.
         let _ = self.parts.set(node);
         if let Err(error) = started {
-            tracing::warn!(%error, "operators cannot ask this node through other nodes");
+            tracing::warn!(
+                error = error.to_string(),
+                "operators cannot ask this node through other nodes"
+            );
         }
     }
 

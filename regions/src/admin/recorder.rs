@@ -41,7 +41,10 @@ pub(crate) fn install() {
         };
         let thread = std::thread::Builder::new().name("quorate-metrics".to_owned());
         if let Err(error) = thread.spawn(clean) {
-            tracing::warn!(%error, "metrics take ever more memory, unless /metrics is asked often");
+            tracing::warn!(
+                error = error.to_string(),
+                "metrics take ever more memory, unless /metrics is asked often"
+            );
         }
         Some(recorder)
     });

@@ -14,6 +14,9 @@ pub(crate) const REMOVED_FILE: &str = "removed";
 /// [`JoinError::Removed`](crate::joining::JoinError).
 pub(super) fn note_removal(dir: &Path, version: ConfigVersion) {
     if let Err(error) = write_private(&dir.join(REMOVED_FILE), &version.0.to_string()) {
-        tracing::warn!(%error, "cannot note that this region was removed; do not start this node again");
+        tracing::warn!(
+            error = error.to_string(),
+            "cannot note that this region was removed; do not start this node again"
+        );
     }
 }

@@ -99,7 +99,7 @@ impl StartNotes {
             waiting: Vec::new(),
         };
         let file = create(dir, &notes).inspect_err(|error| {
-            tracing::warn!(%error, "cannot write the file `{FILE}` in the data directory; a start that takes this process down will be repeated without a pause");
+            tracing::warn!(error = error.to_string(), "cannot write the file `{FILE}` in the data directory; a start that takes this process down will be repeated without a pause");
         });
         Self {
             file: file.ok(),

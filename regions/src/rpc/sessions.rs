@@ -208,7 +208,9 @@ impl<T: Send + Sync + 'static> Sessions<T> {
             Ok(Ok(opened)) => opened,
             Ok(Err(_)) | Err(_) => Err(ReachError::TimedOut),
         };
-        opened.inspect_err(|error| tracing::debug!(%node, %error, "cannot reach another node"))
+        opened.inspect_err(
+            |error| tracing::debug!(%node, error = error.to_string(), "cannot reach another node"),
+        )
     }
 
     async fn open(
@@ -245,7 +247,7 @@ impl<T: Send + Sync + 'static> Sessions<T> {
                 let is_client = self.system.node().name.parse::<MemberName>().is_err();
                 let is_refused = is_client && error.is_stranger();
                 if !std::mem::replace(&mut entry.is_refused, is_refused) && is_refused {
-                    tracing::warn!(%node, %error, "this client and a node do not accept each other");
+                    tracing::warn!(%node, error = error.to_string(), "this client and a node do not accept each other");
                 }
                 Err(error)
             }

@@ -20,7 +20,7 @@ use crate::persistence::{
     ShardStore, StoreIdentity, Stores, first_end,
 };
 use crate::records::{Record, ShardUsage, WallTime};
-use crate::report::LATE_AFTER;
+use crate::report::{LATE_AFTER, printable};
 use crate::rpc::OwnReplica;
 
 use super::courier_place::CourierSlots;
@@ -214,7 +214,7 @@ impl HostedName {
             if !logged.swap(problem.is_some(), Ordering::Relaxed)
                 && let Some(problem) = problem
             {
-                tracing::warn!("{problem}");
+                tracing::warn!("{}", printable(problem));
             }
         }
         let mut problems: Vec<_> = problems.into_iter().flatten().collect();

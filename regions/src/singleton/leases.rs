@@ -251,7 +251,7 @@ impl Leases {
         if around.is_shard(resource) {
             cx.log_shard(resource, ShardEvent::Failed, reason);
         } else {
-            tracing::error!(%resource, %epoch, "{reason}; the lease is released for other nodes");
+            tracing::error!(%resource, %epoch, "{}; the lease is released for other nodes", crate::report::printable(reason));
         }
         cx.holder_mut().give_up(now, resource, epoch);
     }

@@ -96,7 +96,7 @@ impl Network {
                     }
                     Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                     Err(error) => {
-                        return tracing::error!(%node, %error, "the node is unreachable from now on; check `ulimit -n`");
+                        return tracing::error!(%node, error = error.to_string(), "the node is unreachable from now on; check `ulimit -n`");
                     }
                 }
             }

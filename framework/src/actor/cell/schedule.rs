@@ -143,7 +143,7 @@ fn step(what: &str, step: impl FnOnce()) {
 
 #[cold]
 fn log_step_panic(what: &str, reason: &ExitReason) {
-    tracing::error!(target: "quorate::exit", %reason, "{what} panicked");
+    tracing::error!(target: "quorate::exit", reason = reason.to_string(), "{what} panicked");
 }
 
 impl<A: Actor> Schedulable for ActorCell<A> {

@@ -222,7 +222,12 @@ impl ActorThreads {
             let (_ending, _in_runtime) = (ending, runtime.enter());
             // `make` and the jobs catch their own panics, so a panic here is from the value's drop.
             if let Err(reason) = actor.run_as_task(|| panics::caught(|| serve(&actor, stopped))) {
-                log_failure!(actor.header(), ERROR, "dropping the value of an `OnThread` panicked", %reason);
+                log_failure!(
+                    actor.header(),
+                    ERROR,
+                    "dropping the value of an `OnThread` panicked",
+                    reason = reason.to_string()
+                );
             }
         });
         if let Err(error) = started {

@@ -137,7 +137,7 @@ impl Pipeline {
         }
         let error = CallError::UnsavedTurn { actor, method };
         let (caller, turn) = current::handling().unzip();
-        log_limited!(target: "quorate::exit", WARN, "a call was refused", caller, turn, %error);
+        log_limited!(target: "quorate::exit", WARN, "a call was refused", caller, turn, error = error.to_string());
         Err(error)
     }
 

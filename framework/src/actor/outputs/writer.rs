@@ -241,7 +241,12 @@ impl Writing {
 }
 
 pub(crate) fn log_not_saved(header: &Header, error: &SaveError) {
-    log_failure!(header, WARN, "an actor starts again from its last saved state", %error);
+    log_failure!(
+        header,
+        WARN,
+        "an actor starts again from its last saved state",
+        error = error.to_string()
+    );
 }
 
 /// A write that has its place in the store's order of writes.

@@ -96,7 +96,7 @@ impl System {
                 last_10s,
                 actor,
                 method,
-                %why,
+                why = why.to_string(),
                 "a message does not fit between two versions of the program; use a new field or \
                  variant only when all nodes know it"
             );

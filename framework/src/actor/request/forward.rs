@@ -220,5 +220,5 @@ fn poll_now(future: &mut (dyn Future<Output = ()> + Unpin)) -> Poll<()> {
 }
 
 fn failed(actor: &str, method: &str, error: &dyn std::error::Error) {
-    log_limited!(target: "quorate::forward", WARN, "a forwarded message failed", actor, method, %error);
+    log_limited!(target: "quorate::forward", WARN, "a forwarded message failed", actor, method, error = error.to_string());
 }

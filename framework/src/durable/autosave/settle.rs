@@ -143,7 +143,13 @@ impl AnyContext<'_> {
     /// Notes that a turn is undone although its method has returned a value.
     fn refuse_turn(&mut self, error: &SaveError) -> CallError {
         let method = self.header().handling();
-        log_failure!(self.header(), WARN, "a turn is undone, because a part of it cannot be saved", method, %error);
+        log_failure!(
+            self.header(),
+            WARN,
+            "a turn is undone, because a part of it cannot be saved",
+            method,
+            error = error.to_string()
+        );
         self.note_refused_turn(error.clone());
         CallError::NotSaved(error.clone())
     }

@@ -321,7 +321,7 @@ impl Runner {
         let gave_up = GaveUp::new(key, error, error.may_have_happened || was_doubted);
         if effect.answer_method().is_none() {
             let effect = settings.name;
-            log_limited!(target: "quorate::dead_letter", WARN, "an effect was given up, and no method takes its answer", effect, %gave_up);
+            log_limited!(target: "quorate::dead_letter", WARN, "an effect was given up, and no method takes its answer", effect, gave_up = gave_up.to_string());
         }
         (AttemptEnd::GaveUp, Ok(gave_up.into_answer()))
     }

@@ -251,7 +251,7 @@ impl OpenSession {
             let unread = reason.last_call().map(|last| session.take_unread(last));
             (unread.unwrap_or_default(), session.close())
         };
-        tracing::debug!(target: "quorate::remote", peer = %self.peer, %reason, "a session ended");
+        tracing::debug!(target: "quorate::remote", peer = %self.peer, reason = reason.to_string(), "a session ended");
         let goodbye = goodbye.map(|outcome| Frame::Goodbye { outcome });
         let mut waiters = Vec::new();
         // Clears `is_open` and appends the goodbye under one lock, so that no cast is accepted

@@ -164,7 +164,7 @@ impl Writer {
         let written = self.poll(self.half.lock().as_mut()?, session, usize::MAX);
         if let Poll::Ready(Err(error)) = written {
             tracing::debug!(
-                target: "quorate::remote", peer = %session.peer(), %error, "a write failed"
+                target: "quorate::remote", peer = %session.peer(), error = error.to_string(), "a write failed"
             );
             // The reader ends the session, after the frames that have arrived.
             self.close();

@@ -119,7 +119,7 @@ pub(super) fn start(scheduler: &Arc<Scheduler>, runtime: &Handle) {
     match started {
         Ok(thread) => drop(scheduler.monitor.thread.set(thread.thread().clone())),
         Err(error) => tracing::warn!(
-            target: "quorate::scheduler", %error,
+            target: "quorate::scheduler", error = error.to_string(),
             "cannot start the stall monitor: a blocking handler will delay the actors queued behind it"
         ),
     }

@@ -151,7 +151,7 @@ impl ActorEntries {
 fn log_not_written_back(error: &SaveError) {
     static LIMITER: LogLimiter = LogLimiter::new();
     if let Some(last_10s) = LIMITER.count() {
-        tracing::warn!(target: "quorate::exit", last_10s, %error, "the store does not take the entries of an actor; they stay in its record, and its \
+        tracing::warn!(target: "quorate::exit", last_10s, error = error.to_string(), "the store does not take the entries of an actor; they stay in its record, and its \
              saves fail when that is full; check the store");
     }
 }

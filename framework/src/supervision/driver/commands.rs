@@ -123,7 +123,7 @@ impl Driver {
         log_limited!(
             target: "quorate::exit", ERROR,
             "an actor is stuck: its handler survived a kill, because it does not yield. Move blocking code to `spawn_blocking`",
-            path = header.path(), actor = header.type_name(), %handler
+            path = header.path(), actor = header.type_name(), handler = handler.to_string()
         );
         let stuck = StuckActor {
             header: entry.child.header_ref(),

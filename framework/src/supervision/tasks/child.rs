@@ -94,7 +94,7 @@ impl Child for TaskChild {
             if !reason.is_expected() {
                 log_limited!(
                     target: "quorate::exit", ERROR, "a task failed",
-                    path = header.path(), actor = header.type_name(), %reason
+                    path = header.path(), actor = header.type_name(), reason = reason.to_string()
                 );
             }
             header.end(&reason);

@@ -155,7 +155,7 @@ async fn resolve(client: &TokioResolver, names: Vec<Name>) -> BTreeMap<Name, Add
                     found.insert(name, (answer.iter().collect(), ttl));
                 }
                 Some(Ok((Err(error), name))) => {
-                    tracing::debug!(%name, %error, "cannot resolve a target of the SRV answer");
+                    tracing::debug!(%name, error = error.to_string(), "cannot resolve a target of the SRV answer");
                 }
                 Some(Err(_)) => {}
             }

@@ -66,6 +66,10 @@ impl HostedSingleton {
 pub(crate) async fn save_results(name: &str, saving: impl Future<Output = Result<(), SaveError>>) {
     let saved = timeout(SAVE_TIMEOUT, saving).await;
     if let Err(error) = saved.unwrap_or(Err(SaveError::InDoubt)) {
-        tracing::warn!(name, %error, "the results of effects were not saved before a planned move, so the next node may run those effects again");
+        tracing::warn!(
+            name,
+            error = error.to_string(),
+            "the results of effects were not saved before a planned move, so the next node may run those effects again"
+        );
     }
 }

@@ -42,7 +42,10 @@ impl DatabaseHealth {
         failures.present.retain(|it| it.strong_count() > 0);
         failures.present.push(Arc::downgrade(&error));
         if may_warn(&mut failures.warned_of_failure) {
-            tracing::warn!("{}", error.describe(&self.database));
+            tracing::warn!(
+                "{}",
+                crate::report::printable(&error.describe(&self.database))
+            );
         }
         error
     }

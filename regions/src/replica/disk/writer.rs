@@ -326,7 +326,10 @@ impl DataFile {
         self.shared.health.review(FILE, error);
         // Damage is logged elsewhere, once it is known whether the node can repair it.
         if self.shared.health.damage().is_none() {
-            tracing::error!(%error, "a write to the data directory failed and this replica stops; repair the disk and start the node again");
+            tracing::error!(
+                error = error.to_string(),
+                "a write to the data directory failed and this replica stops; repair the disk and start the node again"
+            );
         }
         self.failure = Some((error.kind(), error.to_string()));
     }

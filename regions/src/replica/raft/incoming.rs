@@ -158,7 +158,10 @@ impl IncomingSnapshot {
             } else {
                 "make room on its disk, or start it with an empty data directory"
             };
-            tracing::error!(%error, "this node cannot write the copy of its region's records, and so cannot catch up; {remedy}");
+            tracing::error!(
+                error = error.to_string(),
+                "this node cannot write the copy of its region's records, and so cannot catch up; {remedy}"
+            );
         }
         RpcRefusal::Stopped
     }

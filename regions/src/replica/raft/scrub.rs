@@ -96,7 +96,10 @@ impl Scrub {
                 "this node has a verified copy of its region again, and has deleted its damaged files"
             ),
             Ok(Err(error)) => {
-                tracing::warn!(%error, "this node has a verified copy of its region again, but cannot delete its files *.damaged; delete them, because they may have deleted keys");
+                tracing::warn!(
+                    error = error.to_string(),
+                    "this node has a verified copy of its region again, but cannot delete its files *.damaged; delete them, because they may have deleted keys"
+                );
             }
             // The runtime shuts down.
             Err(_) => {}

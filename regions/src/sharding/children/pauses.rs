@@ -55,9 +55,22 @@ impl ShardChildren {
     ) {
         let supervisor = self.log.name();
         if let Some(last_10s) = self.log.count(message) {
-            tracing::warn!(last_10s, supervisor, child, reason = %why, ?pause, "{message}");
+            tracing::warn!(
+                last_10s,
+                supervisor,
+                child,
+                reason = why.to_string(),
+                ?pause,
+                "{message}"
+            );
         } else {
-            tracing::debug!(supervisor, child, reason = %why, ?pause, "{message}");
+            tracing::debug!(
+                supervisor,
+                child,
+                reason = why.to_string(),
+                ?pause,
+                "{message}"
+            );
         }
     }
 

@@ -85,7 +85,11 @@ async fn reminders_that_call_each_other_get_out_of_step_and_the_log_names_their_
     let lines = lines.take();
     let circle = lines.iter().find(|it| it.contains("in a circle"));
     let circle = circle.unwrap_or_else(|| panic!("{lines:#?}"));
-    for part in [r#"`accounts["ann"]"#, r#"`accounts["bob"]"#, ".balance`"] {
+    for part in [
+        r#"`accounts[\"ann\"]"#,
+        r#"`accounts[\"bob\"]"#,
+        ".balance`",
+    ] {
         assert!(circle.contains(part), "{circle}");
     }
 }

@@ -96,7 +96,7 @@ fn stopped_hook<'a, A: Actor>(
 async fn run_stopped(header: &Header, hook: PooledFuture<'_, ()>) {
     let stopped = CodeRunner { header }.run(hook, Signal::LeaseExpired).await;
     if let Err(ExitReason::Panic { message, location }) = stopped {
-        tracing::error!(target: "quorate::exit", actor = header.type_name(), %message, %location, "`stopped` panicked");
+        tracing::error!(target: "quorate::exit", actor = header.type_name(), text = message.to_string(), location = location.to_string(), "`stopped` panicked");
     }
 }
 
@@ -159,12 +159,17 @@ pub(super) fn log_exit(header: &Header, exit: &Exit) {
     match exit {
         Exit::Ended(reason) | Exit::Excused(reason) if !reason.is_expected() => {
             metrics::failed(actor, reason.label());
-            log_failure!(header, ERROR, "an actor ended", %reason);
+            log_failure!(header, ERROR, "an actor ended", reason = reason.to_string());
         }
         // `Shutdown` is not logged as a failure, because a planned stop may come during the start.
         Exit::NotStarted(reason) if *reason != ExitReason::Shutdown => {
             metrics::failed(actor, reason.label());
-            log_failure!(header, ERROR, "an actor was not started", %reason);
+            log_failure!(
+                header,
+                ERROR,
+                "an actor was not started",
+                reason = reason.to_string()
+            );
         }
         _ => {}
     }

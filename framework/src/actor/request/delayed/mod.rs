@@ -318,6 +318,6 @@ fn report<M: Method>(loss: &Loss) {
     };
     metrics::lost(actor, "delayed");
     if let Some(last_10s) = LIMITER.count() {
-        tracing::warn!(target: "quorate::dead_letter", last_10s, actor, method, %error, "a delayed cast was not sent");
+        tracing::warn!(target: "quorate::dead_letter", last_10s, actor, method, error = error.to_string(), "a delayed cast was not sent");
     }
 }

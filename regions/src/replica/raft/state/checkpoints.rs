@@ -261,7 +261,10 @@ async fn with_descriptor<T, F: Future<Output = io::Result<T>>>(
         match step().await {
             Err(error) if lacks_descriptor(&error) => {
                 if !std::mem::replace(&mut is_logged, true) {
-                    tracing::warn!(%error, "a checkpoint waits for a file descriptor; raise the limit of open files, which is LimitNOFILE for systemd");
+                    tracing::warn!(
+                        error = error.to_string(),
+                        "a checkpoint waits for a file descriptor; raise the limit of open files, which is LimitNOFILE for systemd"
+                    );
                 }
             }
             result => return result,
