@@ -20,7 +20,7 @@ use crate::actor::start::watch::HookWatch;
 use crate::header::exit::ExitReason;
 use crate::storage::{
     AttemptAnswer, Change, Contents, OpenRecord, Receipts, ReceivedAttempt, RecordWrite, SaveError,
-    StoredState,
+    StoreClaim, StoredState,
 };
 
 /// The parts of an incarnation that has a store.
@@ -40,6 +40,8 @@ pub(crate) struct Durable {
     pub(crate) is_starting: bool,
     /// Whether this incarnation has deleted its state, and has saved none since.
     pub(super) has_forgotten: bool,
+    /// Keeps other actors from using the store.
+    claim: Option<StoreClaim>,
 }
 
 impl Durable {
@@ -56,11 +58,17 @@ impl Durable {
             lifetime: None,
             is_starting: false,
             has_forgotten: false,
+            claim: None,
         }
     }
 
     /// Reads the store, and returns the actor's own state.
     pub(crate) async fn load(&mut self) -> Result<Option<StoredState>, ExitReason> {
+        if self.claim.is_none()
+            && let Some(claiming) = self.record.store().claim()
+        {
+            self.claim = Some(claiming.await.map_err(ExitReason::error)?);
+        }
         self.feeds = Feeds::default();
         self.record.load().await?;
         self.receipts.close();

@@ -83,6 +83,7 @@ pub use self::record::{ReminderFacts, ReplyFacts};
 pub use self::restore_hold::RestoreHold;
 pub use self::stored::StoredState;
 pub(crate) use self::stored::archive_of;
+pub(crate) use self::stores::StoreClaim;
 pub use self::stores::{
     FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,
     SpaceId, StateIndexes, StateStore, Storing,

@@ -9,20 +9,27 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard, OnceLock};
+use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::file_claim::FileClaim;
 use super::row_folder::RowFolder;
 use super::{
-    RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing, checksum,
-    save_number,
+    RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, StoreClaim, Storing,
+    checksum, save_number,
 };
 use crate::runtime::lock::Mutex;
 use crate::runtime::private_files::private_file;
 use crate::storage::{SaveError, StoredState};
 
-/// Keeps a state in a file, for an actor that always runs on this machine. One actor at a time may
-/// use the file.
+/// How often a start tries to claim the file, and the pause between two tries. An actor or a
+/// process that has just ended may still have its claim.
+const CLAIM_TRIES: usize = 20;
+const CLAIM_PAUSE: Duration = Duration::from_millis(100);
+
+/// Keeps a state in a file, for an actor that always runs on this machine. While that actor runs, a
+/// second one with the same file fails to start.
 ///
 /// Once the actor's [tables](crate::durable::Table) or [idempotency keys](crate::Request::once)
 /// exceed 4 KiB, they are stored in a folder beside the file, with `.rows` at the end of its name.
@@ -55,7 +62,7 @@ struct FileRows(Arc<StateFile>);
 impl FileStore {
     /// Uses the file at `path`, which need not exist. Its directory must. While a state is saved,
     /// there is a second file with `.new` at the end of its name, and while it is deleted, one with
-    /// `.deleted`.
+    /// `.deleted`. An empty file with `.lock` stays.
     pub fn new(path: impl Into<PathBuf>) -> Self {
         Self(Arc::new(StateFile {
             path: path.into(),
@@ -123,6 +130,22 @@ impl StateStore for FileStore {
             file.clean(state.as_ref(), number);
             Ok(())
         })
+    }
+
+    fn claim(&self) -> Option<Storing<StoreClaim>> {
+        let file = Arc::clone(&self.0);
+        Some(Box::pin(async move {
+            for _ in 0..CLAIM_TRIES {
+                if let Some(claim) = file.run(|it, _| FileClaim::take(&it.path)).await? {
+                    return Ok(Box::new(claim) as StoreClaim);
+                }
+                tokio::time::sleep(CLAIM_PAUSE).await;
+            }
+            Err(SaveError::Failed(format!(
+                "another actor uses the file {}; stop that actor, or give each its own path",
+                file.path.display()
+            )))
+        }))
     }
 
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
@@ -347,7 +370,7 @@ pub(super) fn directory_of(path: &Path) -> &Path {
     directory.unwrap_or(Path::new("."))
 }
 
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut path = path.as_os_str().to_owned();
     path.push(suffix);
     path.into()

@@ -4,6 +4,7 @@
 //! rows        the part of a store that keeps entries outside of the record
 //! memory      the store for tests
 //! file        the store on the disk of this machine
+//! file_claim  keeps a second actor from using the same file
 //! checksum    the bytes of a `FileStore`'s state file
 //! row_folder  a `FileStore`'s folder, with one file for each space (set of entries)
 //! space_file  the rows in such a file
@@ -12,6 +13,7 @@
 
 mod checksum;
 mod file;
+mod file_claim;
 mod memory;
 mod row_folder;
 mod rows;
@@ -33,6 +35,9 @@ use crate::storage::WaitingWork;
 
 /// The future that a method of a [`StateStore`] returns.
 pub type Storing<T> = Pin<Box<dyn Future<Output = Result<T, SaveError>> + Send>>;
+
+/// The result of [`StateStore::claim`].
+pub(crate) type StoreClaim = Box<dyn Send + Sync>;
 
 /// Keeps the saved state of one actor. Implemented by [`MemoryStore`], by [`FileStore`], and by
 /// code that runs actors on several nodes.
@@ -82,6 +87,13 @@ pub trait StateStore: Send + Sync + 'static {
     #[doc(hidden)]
     fn wakes_actor(&self) -> bool {
         false
+    }
+
+    /// Reserves the store for one incarnation, until the result is dropped. Returns `None` if the
+    /// store needs no reservation, for example because a lease excludes other actors.
+    #[doc(hidden)]
+    fn claim(&self) -> Option<Storing<StoreClaim>> {
+        None
     }
 
     /// Returns the store for the actor's entries. Without one, all entries stay in the actor's

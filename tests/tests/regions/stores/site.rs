@@ -148,7 +148,8 @@ impl<A: Resident> Site<A> {
     pub(super) async fn until_empty(&self) {
         until("an empty store", async || {
             let has_no_rows = self.cluster.row_counts("rooms").await.get("east") == Some(&0);
-            let has_no_files = self.folder.path().read_dir().ok()?.next().is_none();
+            let mut files = self.folder.path().read_dir().ok()?.flatten();
+            let has_no_files = files.all(|it| it.file_name() == "room.lock");
             (has_no_rows && has_no_files && self.scripted.load().await == Ok(None)).then_some(())
         })
         .await;

@@ -63,7 +63,28 @@ async fn t7_a_small_actor_has_only_its_state_file() {
             Ok(key)
         );
     }
-    assert_eq!(home.0.path().read_dir().unwrap().count(), 1);
+    assert!(home.state_file().exists() && !home.0.path().join("shelf.rows").exists());
+}
+
+#[tokio::test]
+async fn a_file_serves_one_actor_at_a_time() {
+    let (home, system) = (Home::new(), quorate::System::new("library"));
+    let start = async || {
+        let spec = super::Shelf::spec().store(home.store());
+        system.spawn(spec).await.map_err(|it| it.to_string())
+    };
+    let first = open(&home.store()).await;
+    assert_eq!(first.count_up().timeout(PATIENCE).await, Ok(1));
+    assert!(start().await.unwrap_err().contains("another actor uses"));
+    close(first).await;
+
+    // Another process would hold this lock.
+    let lock = fs::File::open(home.0.path().join("shelf.lock")).unwrap();
+    lock.lock().unwrap();
+    assert!(start().await.unwrap_err().contains("another actor uses"));
+    lock.unlock().unwrap();
+    let next = start().await.unwrap();
+    assert_eq!(next.count_up().timeout(PATIENCE).await, Ok(2));
 }
 
 #[tokio::test]
