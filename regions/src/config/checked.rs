@@ -48,6 +48,8 @@ pub struct Config {
     pub(super) stores: StoresConfig,
     pub(super) databases: DatabaseSettings,
     pub(super) archive: Option<ArchiveConfig>,
+    /// The folder at which relative paths start. It is empty for the working directory.
+    pub(crate) folder: std::path::PathBuf,
 }
 
 impl Config {

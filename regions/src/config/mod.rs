@@ -123,7 +123,8 @@ pub mod sections {
 pub const FILE_BYTES_MAX: usize = 1 << 20;
 
 impl Config {
-    /// Reads the file and the environment of this process.
+    /// Reads the file and the environment of this process. Relative paths start at the folder of
+    /// the file.
     ///
     /// # Errors
     ///
@@ -148,13 +149,15 @@ impl Config {
         Self::read(path.as_ref(), vars, &Problems::default())
     }
 
-    /// Parses `text` without an environment. Problems name `file_name` as their file.
+    /// Parses `text` without an environment. Problems name `file_name` as their file, and relative
+    /// paths start at the working directory.
     ///
     /// # Errors
     ///
     /// [`ConfigError::Invalid`] with all problems.
     pub fn parse(text: &str, file_name: &str) -> Result<Self, ConfigError> {
-        Self::build(text, file_name, std::iter::empty(), &Problems::default())
+        let (folder, vars) = (Path::new(""), std::iter::empty());
+        Self::build(text, file_name, folder, vars, &Problems::default())
     }
 
     fn read(
@@ -173,12 +176,14 @@ impl Config {
                 path: path.to_owned(),
                 source,
             })?;
-        Self::build(&text, &path.display().to_string(), vars, problems)
+        let folder = path.parent().unwrap_or(path);
+        Self::build(&text, &path.display().to_string(), folder, vars, problems)
     }
 
     fn build(
         text: &str,
         file_name: &str,
+        folder: &Path,
         vars: impl Iterator<Item = (String, String)>,
         problems: &Problems,
     ) -> Result<Self, ConfigError> {
@@ -203,7 +208,7 @@ impl Config {
         if let raw::Value::Table(table) = &mut root.value {
             env::apply(table, vars, problems);
         }
-        check::check(root, &host_name(), problems).ok_or_else(|| problems.to_error())
+        check::check(root, folder, &host_name(), problems).ok_or_else(|| problems.to_error())
     }
 }
 

@@ -40,11 +40,11 @@ impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Read { path, source } => {
-                write!(
-                    f,
-                    "{}: cannot be read: {source}; write instead: the path of a readable file",
-                    path.display()
-                )
+                let remedy = match source.kind() {
+                    io::ErrorKind::InvalidData => "save it as UTF-8",
+                    _ => "write instead: the path of a readable file",
+                };
+                write!(f, "{}: cannot be read: {source}; {remedy}", path.display())
             }
             Self::Invalid(problems) => {
                 let mut lines = problems.iter();

@@ -1,6 +1,8 @@
 //! Reads the tree of `raw`: a `Section` is a table in it, and a `Field` is a value. A value that
 //! cannot be read is reported as a problem, and reading continues.
 
+use std::path::Path;
+use std::rc::Rc;
 use std::str::FromStr;
 
 use super::nearest::nearest;
@@ -13,11 +15,13 @@ use crate::id::NameError;
 pub(super) struct Section(Field);
 
 impl Section {
-    pub(super) fn root(raw: Raw, problems: Problems) -> Self {
+    /// Relative paths start at `folder`.
+    pub(super) fn root(raw: Raw, folder: &Path, problems: Problems) -> Self {
         Self(Field {
             path: String::new(),
             raw,
             example: "",
+            folder: folder.into(),
             problems,
         })
     }
@@ -26,7 +30,7 @@ impl Section {
     pub(super) fn empty() -> Self {
         let origin = Origin::Variable(String::new());
         let raw = Raw::new(origin, Value::Table(RawTable::new()));
-        Self::root(raw, Problems::default())
+        Self::root(raw, Path::new(""), Problems::default())
     }
 
     /// Returns the field of a key, if the key is set.
@@ -110,6 +114,8 @@ pub(super) struct Field {
     pub(super) raw: Raw,
     /// A valid value, as TOML.
     pub(super) example: &'static str,
+    /// The folder of the configuration file.
+    pub(super) folder: Rc<Path>,
     problems: Problems,
 }
 
@@ -130,6 +136,18 @@ impl Field {
             expected,
             example: self.example,
         })
+    }
+
+    /// Reports that a value has another type than `expected`. If it is a string that would be such
+    /// a value without its quotes, the correction is that value.
+    pub(super) fn wrong_or_quoted<T: FromStr, R>(&self, expected: &'static str) -> Option<R> {
+        match &self.raw.value {
+            Value::Text(text) if text.parse::<T>().is_ok() => self.refuse(ProblemKind::Conflict {
+                why: format!("{expected} is needed, this is a string"),
+                instead: text.clone(),
+            }),
+            _ => self.wrong_type(expected),
+        }
     }
 
     pub(super) fn with_example(&self, example: &'static str) -> Self {
@@ -198,6 +216,7 @@ impl Field {
             path: format!("{}{step}", self.path),
             raw,
             example,
+            folder: Rc::clone(&self.folder),
             problems: self.problems.clone(),
         }
     }

@@ -106,8 +106,8 @@ section! {
         /// unspecified address such as `0.0.0.0`, it is the machine's host name and the port of
         /// `listen`.
         advertise: HostPort = { host_port, derived, example "web3.us-east.internal:7400" },
-        /// Directory for the node's copy of the region's state. A relative path starts at the
-        /// working directory.
+        /// Directory for the node's copy of the region's state. A relative path starts at the folder
+        /// of the configuration file.
         data_dir: PathBuf = { path, required, example "/var/lib/shop" },
         /// The names whose data the node holds for a restore without running their actors, or `"*"`
         /// for all names.

@@ -23,7 +23,7 @@ pub(super) fn boolean(field: &Field) -> Option<bool> {
         Value::Variable(text) => text.parse().ok(),
         _ => None,
     };
-    found.or_else(|| field.wrong_type("a boolean"))
+    found.or_else(|| field.wrong_or_quoted::<bool, _>("a boolean"))
 }
 
 pub(super) fn integer<T: TryFrom<i64>>(field: &Field, range: RangeInclusive<i64>) -> Option<T> {
@@ -32,7 +32,7 @@ pub(super) fn integer<T: TryFrom<i64>>(field: &Field, range: RangeInclusive<i64>
         Value::Variable(text) => text.trim().parse().ok(),
         _ => None,
     };
-    let found = found.or_else(|| field.wrong_type("an integer"))?;
+    let found = found.or_else(|| field.wrong_or_quoted::<i64, _>("an integer"))?;
     let valid = T::try_from(found).ok().filter(|_| range.contains(&found));
     let (min, max) = range.into_inner();
     valid.or_else(|| field.refuse(ProblemKind::OutOfRange { found, min, max }))
@@ -70,7 +70,7 @@ pub(super) fn text(field: &Field) -> Option<String> {
 }
 
 pub(super) fn path(field: &Field) -> Option<PathBuf> {
-    field.text().map(PathBuf::from)
+    Some(field.folder.join(field.text()?))
 }
 
 pub(super) fn name<N: FromStr<Err = NameError>>(field: &Field) -> Option<N> {

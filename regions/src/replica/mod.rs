@@ -54,7 +54,9 @@ mod voters;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::disk::{CheckedDir, Damage, DamagedDir, DirPlace, private_file};
+pub(crate) use self::disk::{
+    CheckedDir, Damage, DamagedDir, DirPlace, FILE as DATA_FILE, private_file,
+};
 pub use self::disk::{DataDir, DataDirOwner};
 pub(crate) use self::doubts::KnownDoubts;
 pub use self::error::{OpenError, ProposeError, RaftGroupError, StartError};

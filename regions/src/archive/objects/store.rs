@@ -62,6 +62,7 @@ pub(super) struct ObjectUpload {
 impl ArchiveStore {
     /// Opens the archive of a confined place, or else the common one.
     pub(crate) fn open(config: &Config, place: Option<&PlaceName>) -> Result<Arc<Self>, String> {
+        let start = &config.folder;
         let found = config.archives().find(|it| it.0 == place);
         let config = found.map(|it| it.1.clone()).ok_or_else(|| {
             let section = place.map_or("archive".to_owned(), |it| format!("archives.{it}"));
@@ -70,8 +71,8 @@ impl ArchiveStore {
         let keys = ArchiveKeyRing::read(&config.key_file)?;
         let objects = match config.url.split_once("://") {
             Some(("s3", place)) => bucket(place, &config),
-            Some(("file", path)) => folder(path),
-            None => folder(&config.url),
+            Some(("file", path)) => folder(&start.join(path)),
+            None => folder(&start.join(&config.url)),
             Some(_) => Err("write s3://BUCKET/PREFIX, or the path of a folder".to_owned()),
         };
         let objects =
@@ -245,9 +246,9 @@ fn bucket(place: &str, config: &ArchiveConfig) -> Result<Arc<dyn ObjectStore>, S
     Ok(Arc::new(PrefixStore::new(bucket, prefix)))
 }
 
-fn folder(path: &str) -> Result<Arc<dyn ObjectStore>, String> {
+fn folder(path: &std::path::Path) -> Result<Arc<dyn ObjectStore>, String> {
     // Do not create the folder, because that might hide a volume that is not mounted.
-    if !std::path::Path::new(path).is_dir() {
+    if !path.is_dir() {
         return Err("there is no such folder; create it, or mount its volume".to_owned());
     }
     let folder = LocalFileSystem::new_with_prefix(path).map_err(|it| it.to_string())?;

@@ -9,6 +9,7 @@ mod regions;
 mod timings;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use self::databases::DatabaseCheck;
 use self::regions::Regions;
@@ -27,8 +28,13 @@ use super::words::{Failback, StoreKind};
 use crate::id::{ResourceName, SingletonScope};
 
 /// Checks the whole tree. Returns `None` if there was a problem.
-pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<Config> {
-    let root = Section::root(root, problems.clone());
+pub(super) fn check(
+    root: Raw,
+    folder: &Path,
+    host_name: &str,
+    problems: &Problems,
+) -> Option<Config> {
+    let root = Section::root(root, folder, problems.clone());
     let cluster_keys = ClusterKeys::of(&root.section("cluster"));
     let cluster = cluster(&cluster_keys);
     let timings = timings::check(&root.section("timings"));
@@ -71,6 +77,7 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
         stores,
         databases: databases.settings,
         archive,
+        folder: folder.to_owned(),
     };
     if problems.is_empty()
         && let Some(goal) = config.cluster.survive

@@ -36,6 +36,7 @@ pub(super) async fn open(
     process: ProcessId,
     options: &JoinOptions,
 ) -> Result<CheckedDir, JoinError> {
+    super::upgrade::check_data_dir(config)?;
     let path = config.node.data_dir.join(REMOVED_FILE);
     let noted = spawn_disk_work(move || fs::read_to_string(path).ok()?.parse().ok());
     if let Ok(Some(version)) = noted.await {

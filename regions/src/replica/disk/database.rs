@@ -18,7 +18,7 @@ use super::super::error::OpenError;
 use super::{group_note, io_error};
 
 /// The name of the file in the data directory.
-pub(in super::super) const FILE: &str = "quorate.redb";
+pub(crate) const FILE: &str = "quorate.redb";
 /// The size of redb's page cache. It can be small, because the newest entries are in memory anyway.
 const CACHE_BYTES: usize = 512 * 1024;
 /// The size of redb's magic number.

@@ -37,7 +37,7 @@ pub(super) use self::rows::{
 };
 pub(crate) use damaged::{CheckedDir, DamagedDir, DirPlace};
 pub(super) use damaged::{delete_set_aside, has_set_aside};
-pub(super) use database::FILE;
+pub(crate) use database::FILE;
 pub(super) use deletions::Deletions;
 pub(crate) use health::Damage;
 pub(super) use new_file::TemporaryPath;

@@ -11,6 +11,7 @@ mod databases;
 mod environment;
 mod lost_group;
 mod networks;
+mod paths;
 mod places;
 mod random_input;
 mod stores;

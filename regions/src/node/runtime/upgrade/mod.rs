@@ -1,4 +1,7 @@
-//! Starts the [`Gate`] of each scope. The next release deletes this folder.
+//! Starts the [`Gate`] of each scope, which only this release needs. `data_dir` finds data at the
+//! place where earlier releases have put it.
+
+mod data_dir;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,6 +12,7 @@ use tokio::sync::mpsc;
 use crate::persistence::Gate;
 use crate::singleton::{Event, ManagerInput, RegisteredResource};
 
+pub(super) use self::data_dir::check_data_dir;
 use super::NodeRuntime;
 
 impl NodeRuntime {

@@ -87,10 +87,10 @@ fn variables_set_the_keys_of_databases() {
     ] {
         let variables = [(format!("QUORATE_{name}"), value.to_owned())];
         let loaded = Config::load_with_env(&file, variables.into_iter()).expect(name);
-        assert_eq!(
-            loaded,
-            Config::parse(&FILE.replace(old, new), "file").expect(name)
-        );
-        assert_ne!(loaded, Config::parse(FILE, "file").expect(name));
+        let edited = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&edited, FILE.replace(old, new)).unwrap();
+        let load = |file| Config::load_with_env(file, std::iter::empty()).expect(name);
+        assert_eq!(loaded, load(&edited));
+        assert_ne!(loaded, load(&file));
     }
 }
