@@ -15,6 +15,16 @@ macro_rules! is_own {
     };
 }
 
+/// A further column for the result of each statement that writes. It makes the commit wait for the
+/// disk although the server has `synchronous_commit = off`, and leaves any other value alone. The
+/// setting ends with the transaction, so it also holds behind a pooler.
+macro_rules! durably {
+    () => {
+        " CASE current_setting('synchronous_commit')
+            WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END "
+    };
+}
+
 /// Guards a query. The result has no row if the guard fails, and one row of nulls if the query
 /// finds nothing. A standby that lacks a confirmed write fails the guard. A reader that is not the
 /// holder passes no epoch, and 0 as the write counter.
@@ -114,7 +124,9 @@ macro_rules! save {
                  saved_at = excluded.saved_at, remind_at = excluded.remind_at,
                  expires_at = excluded.expires_at
                RETURNING 1
-             ) SELECT shard, turn FROM held"
+             ) SELECT shard, turn,",
+            durably!(),
+            "FROM held"
         )
     };
 }
@@ -140,47 +152,59 @@ pub(super) const ANY_RELEASED: &str = "
 
 /// Adds a shard. Replaces a claim on a shard that was never opened, because the earlier holder may
 /// have failed before it saved that claim in the shard's marker.
-pub(super) const CLAIM: &str = "
-    INSERT INTO quorate_shards AS s (shard, owner, epoch) VALUES ($1, $2, $3)
-    ON CONFLICT (shard) DO UPDATE SET owner = excluded.owner, epoch = excluded.epoch
-    WHERE NOT s.is_opened AND s.epoch <= excluded.epoch
-    RETURNING 1";
+pub(super) const CLAIM: &str = concat!(
+    "INSERT INTO quorate_shards AS s (shard, owner, epoch) VALUES ($1, $2, $3)
+     ON CONFLICT (shard) DO UPDATE SET owner = excluded.owner, epoch = excluded.epoch
+     WHERE NOT s.is_opened AND s.epoch <= excluded.epoch
+     RETURNING",
+    durably!()
+);
 
 /// Gives up the claim on a shard that has moved away, so that any later claim can replace it. The
 /// owner changes, so that a late `OPEN` fails. The epoch becomes negative, which marks the row as
 /// released. So a node whose URL wrongly leads to this database does not take over the empty row.
-pub(super) const RELEASE: &str = "
-    UPDATE quorate_shards SET owner = ~owner, is_opened = false, epoch = -1
-    WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND records = 0";
+pub(super) const RELEASE: &str = concat!(
+    "UPDATE quorate_shards SET owner = ~owner, is_opened = false, epoch = -1
+     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND records = 0
+     RETURNING",
+    durably!()
+);
 
 /// Returns the id of the database, if it has one. The id is stored in the column `turn` of a row
 /// named `database`. No real shard has that name.
 pub(super) const DATABASE_ID: &str = "SELECT turn FROM quorate_shards WHERE shard = 'database'";
 
 /// Returns the id of the database, which becomes `$1` if it has none.
-pub(super) const NEW_DATABASE_ID: &str = "
-    INSERT INTO quorate_shards AS s (shard, turn) VALUES ('database', $1)
-    ON CONFLICT (shard) DO UPDATE SET turn = s.turn RETURNING turn";
+pub(super) const NEW_DATABASE_ID: &str = concat!(
+    "INSERT INTO quorate_shards AS s (shard, turn) VALUES ('database', $1)
+     ON CONFLICT (shard) DO UPDATE SET turn = s.turn RETURNING turn,",
+    durably!()
+);
 
 /// Takes over a shard whose owner an operator or `FOLLOW` has left `NULL`, and recounts its
 /// records.
-pub(super) const ADOPT: &str = "
-    UPDATE quorate_shards SET owner = $2, epoch = $3, is_opened = false, turn = turn + 1,
-      records = r.records, bytes = r.bytes, reminded = r.reminded
-    FROM (
-      SELECT count(*) AS records, coalesce(sum(bytes), 0)::bigint AS bytes,
-        count(remind_at) AS reminded
-      FROM quorate_records WHERE id >= $4 AND id < $5
-    ) r
-    WHERE shard = $1 AND owner IS NULL";
+pub(super) const ADOPT: &str = concat!(
+    "UPDATE quorate_shards SET owner = $2, epoch = $3, is_opened = false, turn = turn + 1,
+       records = r.records, bytes = r.bytes, reminded = r.reminded
+     FROM (
+       SELECT count(*) AS records, coalesce(sum(bytes), 0)::bigint AS bytes,
+         count(remind_at) AS reminded
+       FROM quorate_records WHERE id >= $4 AND id < $5
+     ) r
+     WHERE shard = $1 AND owner IS NULL
+     RETURNING",
+    durably!()
+);
 
 /// Prepares a shard of entries for `ADOPT`: adds its row, or clears an owner other than `$2`. Does
 /// nothing unless this holder owns `$7`, the shard of the entries' actors.
-pub(super) const FOLLOW: &str = "
-    INSERT INTO quorate_shards AS s (shard)
-    SELECT $1 FROM quorate_shards WHERE shard = $7 AND owner = $2 AND epoch <= $3
-    ON CONFLICT (shard) DO UPDATE SET owner = CASE WHEN s.owner = $2 THEN s.owner END
-    RETURNING 1";
+pub(super) const FOLLOW: &str = concat!(
+    "INSERT INTO quorate_shards AS s (shard)
+     SELECT $1 FROM quorate_shards WHERE shard = $7 AND owner = $2 AND epoch <= $3
+     ON CONFLICT (shard) DO UPDATE SET owner = CASE WHEN s.owner = $2 THEN s.owner END
+     RETURNING",
+    durably!()
+);
 
 /// Opens a shard. Waits for a write that has locked the shard's row, and makes every other write
 /// that is still under way fail.
@@ -192,14 +216,18 @@ pub(super) const OPEN: &str = concat!(
     "UPDATE quorate_shards s SET epoch = $3, is_opened = true,
        turn = greatest(turn + 1, (extract(epoch FROM now()) * 1000000)::bigint) WHERE",
     is_own!(),
-    "AND s.epoch <= $3 AND s.turn >= $6 RETURNING turn"
+    "AND s.epoch <= $3 AND s.turn >= $6 RETURNING turn,",
+    durably!()
 );
 
 /// Raises the write counter past the commits that the database has lost, so that no value of the
 /// counter is used twice.
-pub(super) const SKIP_LOST_WRITES: &str = "
-    UPDATE quorate_shards SET epoch = $3, turn = $6 + 1
-    WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND turn < $6";
+pub(super) const SKIP_LOST_WRITES: &str = concat!(
+    "UPDATE quorate_shards SET epoch = $3, turn = $6 + 1
+     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND turn < $6
+     RETURNING",
+    durably!()
+);
 
 /// Saves several shards at once. Skips a shard whose row is locked, and fails after 100 ms at a
 /// locked record, because waiting for either would delay the other shards. The `lock_timeout` ends
@@ -229,7 +257,9 @@ pub(super) const DELETE: &str = concat!(
      ), changed AS (
        DELETE FROM quorate_records WHERE id = ANY($7::bytea[]) AND EXISTS (SELECT 1 FROM held)
        RETURNING 1
-     ) SELECT turn FROM held"
+     ) SELECT turn,",
+    durably!(),
+    "FROM held"
 );
 
 pub(super) const LOAD: &str = read!(

@@ -102,3 +102,21 @@ async fn a_read_only_server_fails_saves_without_doubt_and_gets_few_connections()
     add(node, "0", "honey").await;
     assert_eq!(views(&server, "0").await, [r#"["0", "honey"]"#]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn a_crash_loses_no_save_although_the_server_commits_lazily() {
+    let server = Server::new().await;
+    server.kill();
+    server.start_with("-c synchronous_commit=off -c wal_writer_delay=10s");
+    let cluster = start(&server, &ONE_NODE, in_postgres, program).await;
+    let node = cluster.node("east", 0);
+    all_shards_open(&server).await;
+    for key in numbers(10) {
+        add(node, &key, "tea").await;
+    }
+    server.kill();
+    server.start();
+    let saved = server.sql("SELECT count(*) FROM quorate_records").await;
+    assert_eq!(saved, ["10"]);
+}
