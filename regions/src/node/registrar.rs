@@ -110,7 +110,7 @@ impl<'a> Registrar<'a> {
             self.add(&placed, placed.singleton()?, host)?;
             Ok(actor)
         });
-        refs.map(Arc::new)
+        Ok(Arc::new(refs?.of_singleton::<A>()))
     }
 
     /// Adds the shards of each place. `actors` makes what this node needs to run their actors.

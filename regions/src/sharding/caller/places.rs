@@ -5,9 +5,8 @@
 //! nodes differ, a call may fail, but one address never leads to two shards.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
 
+use quorate::Actor;
 use quorate::host::{Mutex, RefName, hide_keys_of};
 
 use crate::config::Config;
@@ -118,8 +117,10 @@ pub(crate) struct Places<T> {
     /// A name has few places, so a search of this list is faster than a hash.
     placed: Vec<(PlaceName, T)>,
     own: Option<PlaceName>,
+    #[cfg_attr(not(feature = "gateway"), expect(dead_code))]
     has_confined: bool,
-    has_warned: AtomicBool,
+    /// Whether the actors save nothing, so that any of them serves a caller equally well.
+    is_stateless: bool,
 }
 
 impl<T: Clone> Places<T> {
@@ -165,8 +166,14 @@ impl<T: Clone> Places<T> {
             placed,
             own: ranks.into_iter().min().map(|(_, place)| place),
             has_confined,
-            has_warned: AtomicBool::new(false),
+            is_stateless: false,
         })
+    }
+
+    /// Lets a global actor leave out the region of a regional singleton without saved state.
+    pub(crate) fn of_singleton<A: Actor>(mut self) -> Self {
+        self.is_stateless = !A::IS_AUTOSAVED;
+        self
     }
 
     /// Returns the index of a place. The error is a text for the programmer.
@@ -182,7 +189,7 @@ impl<T: Clone> Places<T> {
 
     /// Returns the value of a place that was [found](Self::find), or the value without a place.
     pub(crate) fn get(&self, place: Option<usize>) -> Result<&T, String> {
-        if place.is_none() && self.scope == SingletonScope::Regional {
+        if place.is_none() && self.scope == SingletonScope::Regional && !self.is_stateless {
             self.check_user_is_regional()?;
         }
         let placed = place.map(|index| &self.placed[index].1);
@@ -192,30 +199,16 @@ impl<T: Clone> Places<T> {
         })
     }
 
-    /// Warns once if a global actor uses this regional name without naming a region, so that the
-    /// receiver depends on where the sender runs. If the name is confined, that is an error,
-    /// because the data could be stored in the wrong region.
+    /// Refuses a global actor that uses this regional name without naming a region. It would reach
+    /// another actor, with another state, after each of its own moves.
     fn check_user_is_regional(&self) -> Result<(), String> {
-        let checked = RefName::of_running(|sender| {
-            if RefNames::region_in(sender).is_some() {
-                return Ok(());
-            }
-            if self.has_confined {
-                return Err(format!(
-                    "{} is confined, so a global actor must name its region with `at`",
-                    self.name
-                ));
-            }
-            if !self.has_warned.swap(true, Relaxed) {
-                tracing::warn!(
-                    sender,
-                    name = self.name,
-                    "a global actor uses a regional name without naming a region, so it reaches another actor when it moves; use `at` or `singleton_at`"
-                );
-            }
-            Ok(())
-        });
-        checked.unwrap_or(Ok(()))
+        if RefName::of_running(|sender| RefNames::region_in(sender).is_none()) == Some(true) {
+            return Err(format!(
+                "{} is regional, so a global actor must name its region with `at` or `singleton_at`",
+                self.name
+            ));
+        }
+        Ok(())
     }
 
     /// Returns the value of a regional singleton in one region.

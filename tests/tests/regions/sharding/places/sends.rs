@@ -2,9 +2,7 @@
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use tests::log_capture::LogCapture;
 use tests::simulate;
-use tracing::Level;
 
 static DESK: Name<Clerk> = Name::new("desk");
 static PEOPLE: Name<Clerk> = Name::new("people");
@@ -38,9 +36,8 @@ impl Clerk {
 }
 
 #[test]
-fn a_global_sender_names_the_region_or_is_warned_once() {
+fn a_global_sender_must_name_the_region() {
     simulate(async || {
-        let (log, _guard) = LogCapture::install(Level::WARN);
         let site = TestCluster::start_with(
             &[("east", 1), ("south", 1), ("west", 1)],
             |it| {
@@ -58,23 +55,14 @@ fn a_global_sender_names_the_region_or_is_warned_once() {
         site.settle().await.expect("it settles");
         let node = site.node("west", 0);
         let (desk, people) = (node.singleton(DESK), node.keyed(PEOPLE));
-        let warnings = || {
-            let lines = log.take().into_iter();
-            lines
-                .filter(|it| it.contains("without naming a region"))
-                .count()
-        };
 
         desk.tell(Some("east".to_owned())).await.unwrap().unwrap();
         people.get("bob").tell(None).await.unwrap().unwrap();
-        assert_eq!(warnings(), 0);
-        for _ in 0..2 {
-            desk.tell(None).await.unwrap().unwrap();
+        for refused in [desk.tell(None).await, desk.tell_desk().await] {
+            let refused = format!("{refused:?}");
+            assert!(refused.contains("must name its region"), "{refused}");
         }
-        assert_eq!(warnings(), 1);
-        desk.tell_desk().await.unwrap().unwrap();
-        assert_eq!(warnings(), 1);
-        for (region, expected) in [("east", 1), ("west", 3)] {
+        for (region, expected) in [("east", 1), ("west", 1)] {
             let heard = async || people.at(region).saved::<u32>("ann").await == Ok(Some(expected));
             site.until(heard).await.expect(region);
         }
