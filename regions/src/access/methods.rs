@@ -27,10 +27,11 @@ pub(super) fn right_of(actor: &str, method: &str) -> Right {
             | "act_on_key" | "unrevoke" | "methods" | "call",
         ) => Right::Locate,
         ("DiskReporter", "problems")
+        | ("Founder", "obstacle")
         | ("Inspector", "status" | "moves" | "plan" | "metrics" | "records") => Right::View,
         ("Inspector", "tree") => Right::SeeKeys,
         ("Inspector", "backup") | ("Shard", "record" | "keys") => Right::Read,
-        ("Shard", "forget") => Right::Change,
+        ("Shard", "forget") | ("Founder", "form") => Right::Change,
         // An actor in the client's process needs `mark` and `release` for its durable messages.
         (
             "Shard",

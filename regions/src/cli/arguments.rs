@@ -49,6 +49,8 @@ pub(super) enum CliCommand {
         /// The configuration file
         file: PathBuf,
     },
+    /// Let nodes without data form a new cluster, or a region whose disks are lost
+    Form,
     /// Write a credential with a name, a role and an end; needs the secret, and no cluster
     Issue(super::issue::IssueArguments),
     #[command(flatten)]

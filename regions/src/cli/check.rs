@@ -46,8 +46,8 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
     }
     rights::check(config, access, printer);
     warn_of_default_homes(config, printer);
-    if config.tls.is_some() && config.cluster.form {
-        printer.line("Warning: once the cluster has formed, set `form = false` in [cluster], so that nodes with empty disks never form a second one.");
+    if config.cluster.form && !config.node.listen.ip().to_canonical().is_loopback() {
+        printer.line("Warning: with `form = true`, nodes with empty disks may form a second cluster; remove that key once the cluster has formed.");
     }
     Exit::Well
 }

@@ -9,6 +9,7 @@
 //!   each. Neither needs a running cluster.
 //! - `check_database`: tests the databases that the file names.
 //! - `rights`: the part of `check` about who may do what; `issue` writes a credential.
+//! - `form`: lets nodes without data form a cluster.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
 //! - `disks`: asks the nodes that are not members about problems with their disks.
 //! - `nodes`: asks each member about itself.
@@ -29,6 +30,7 @@ mod check_database;
 mod cluster;
 mod discover;
 mod disks;
+mod form;
 mod issue;
 mod keys;
 mod messages;
@@ -147,6 +149,10 @@ async fn parse_and_run(arguments: Vec<OsString>, mut printer: Printer<'_>) -> Ex
         },
         CliCommand::Discover { file } => match load(file) {
             Ok(config) => discover::discover(&config, &mut printer).await,
+            Err(error) => printer.fail(error),
+        },
+        CliCommand::Form => match load(arguments.config) {
+            Ok(config) => form::form(&config, &mut printer).await,
             Err(error) => printer.fail(error),
         },
         CliCommand::Issue(credential) => match load(arguments.config) {

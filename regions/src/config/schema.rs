@@ -66,10 +66,10 @@ section! {
     pub struct ClusterConfig from ClusterKeys in "[cluster]" {
         /// The name of the cluster. Nodes of clusters with other names are refused.
         name: ClusterName = { name, required, example "shop" },
-        /// Whether nodes with empty disks may form a new region, and so a new cluster. Set it to
-        /// false once the cluster exists. Then nodes that do not find it wait, and never form a
-        /// second one beside it. They still form a region that the running cluster does not have.
-        form: bool = { boolean, default true, example false },
+        /// Whether nodes with empty disks form a new cluster without `quorate form`. By default
+        /// they do so only if `node.listen` is a loopback address. They always form a region that
+        /// the running cluster does not have.
+        form: bool = { boolean, derived, example false },
         /// The highest epoch of a lost cluster that this one replaces, or any higher number. All
         /// epochs of this cluster are higher, so that fences admit it. An epoch from before a
         /// change of the regions is too low; the page on [regions] says where to find a safe value.

@@ -2,7 +2,7 @@
 //! order. A command that follows a write to disk waits for that write.
 //!
 //! - `commands`: runs one command; starts and discards the replica.
-//! - `formation`: requests to the nodes of this region.
+//! - `formation`: requests to the nodes of this region; `founder`: the order to form it.
 //! - `calls`: requests to other regions, and proposals to this region's log.
 //! - `repair`: closes a replica that has found damage, and sets its files aside.
 //! - `log`: the lines for operators; `removal`: the file that a removed region leaves.
@@ -10,6 +10,7 @@
 mod calls;
 mod commands;
 mod formation;
+mod founder;
 mod log;
 mod removal;
 mod repair;
@@ -39,6 +40,7 @@ use quorate_protocol::controller::StopCause;
 use quorate_protocol::controller::{ControllerCommand, ControllerEvent, ReplicaView};
 use quorate_protocol::controller::{ControllerSettings, FormationStart, RegionController};
 
+pub(crate) use founder::{FOUNDER, Founder};
 pub(crate) use removal::REMOVED_FILE;
 
 /// The most inputs that wait for the driver.

@@ -125,6 +125,12 @@ impl RegionController {
         let formation = &mut self.formation;
         match event {
             ControllerEvent::Request(to, request) => formation.handle_request(now, to, request),
+            // A node without records never forms, and a damaged one belongs to a group already.
+            ControllerEvent::FormOrdered => {
+                if self.settings.keeps_records && self.repair.is_none() {
+                    formation.allow_forming();
+                }
+            }
             ControllerEvent::Answered {
                 contact,
                 seq,

@@ -53,6 +53,8 @@ impl ReplicaView {
 pub enum ControllerEvent {
     /// A formation request from another node.
     Request(ReplyTo, FormationRequest),
+    /// An operator allows this node to form its region.
+    FormOrdered,
     /// The answer of a contact to a formation request.
     Answered {
         contact: String,

@@ -263,8 +263,8 @@ impl Formation {
         now.before(self.settings.poll_interval * FRESH_POLLS)
     }
 
-    /// Lets this node form its region although the settings forbid it, because a running cluster
-    /// lacks the region (L38).
+    /// Lets this node form its region although the settings forbid it, because an operator has
+    /// ordered it, or a running cluster lacks the region (L38).
     pub fn allow_forming(&mut self) {
         self.settings.may_form = true;
     }

@@ -16,8 +16,8 @@ impl Formation {
         let what = if self.contacts.groups(self.oldest(now)).next().is_some() {
             "the region has formed, and its leader has not admitted this node yet".to_owned()
         } else if !self.settings.may_form {
-            "no node of it that belongs to it answers, and it cannot form anew, because cluster.form is false; check that discovery \
-             shows its nodes, or set cluster.form to true if the cluster is a new one or the disks of this region are lost"
+            "this node has no data, and no node that belongs to the region answers; if the cluster exists, check this node's volume \
+             and that discovery shows the region's nodes. Run `quorate form` only if the cluster is new or the region's disks are lost"
                 .to_owned()
         } else if let Some(wanted) = &self.settings.initial_voters {
             let missing = wanted.iter().filter(|name| !names.contains(name));

@@ -20,8 +20,8 @@ use super::problem_kind::ProblemKind;
 use super::raw::Raw;
 use super::read::Section;
 use super::schema::{
-    AdminConfig, AdminKeys, ArchiveKeys, ClusterConfig, ClusterKeys, FormationKeys, NodeKeys,
-    PostgresConfig, PostgresKeys, ROOT, SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
+    AdminConfig, AdminKeys, ArchiveKeys, ClusterKeys, FormationKeys, NodeKeys, PostgresConfig,
+    PostgresKeys, ROOT, SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
 };
 use super::values::places_by;
 use super::words::{Failback, StoreKind};
@@ -35,8 +35,10 @@ pub(super) fn check(
     problems: &Problems,
 ) -> Option<Config> {
     let root = Section::root(root, folder, problems.clone());
-    let cluster_keys = ClusterKeys::of(&root.section("cluster"));
-    let cluster = cluster(&cluster_keys);
+    let mut cluster_keys = ClusterKeys::of(&root.section("cluster"));
+    let node_keys = NodeKeys::of(&root.section("node"));
+    cluster_keys.form.default = Some(!node::listens_publicly(&node_keys));
+    let cluster = cluster_keys.read();
     let timings = timings::check(&root.section("timings"));
     let formation = FormationKeys::of(&root.section("formation")).read();
     let tls_field = root.get("tls", "a [section]");
@@ -52,7 +54,6 @@ pub(super) fn check(
     };
     let may_form = cluster_keys.form.get() != Some(false);
     let regions = regions::check(&root, has_ca, may_form).unwrap_or_default();
-    let node_keys = NodeKeys::of(&root.section("node"));
     let node = node::check(node_keys, &regions, has_tls, host_name);
     let mut databases = DatabaseCheck::new(&root, &regions);
     let names = names(&root.section("singletons"), &regions, &mut databases);
@@ -88,14 +89,6 @@ pub(super) fn check(
         cluster_keys.survive.report(kind);
     }
     problems.is_empty().then_some(config)
-}
-
-fn cluster(keys: &ClusterKeys) -> Option<ClusterConfig> {
-    if keys.form.get() == Some(false) {
-        let with = "cluster.form = false";
-        keys.epochs_after.report(ProblemKind::Excluded { with });
-    }
-    keys.read()
 }
 
 fn tls(section: &Section) -> Option<TlsConfig> {

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use super::super::problem_kind::ProblemKind;
+use super::super::raw::Value;
 use crate::id::HostPort;
 
 use super::super::schema::{NodeConfig, NodeKeys};
@@ -39,6 +40,12 @@ pub(super) fn check(
         keys.records.report(ProblemKind::Excluded { with });
     }
     Some(node)
+}
+
+/// Returns whether `listen` is a valid address that other machines can reach. Reports nothing.
+pub(super) fn listens_publicly(keys: &NodeKeys) -> bool {
+    let written = keys.listen.written.as_ref().map(|it| &it.raw.value);
+    matches!(written, Some(Value::Text(text) | Value::Variable(text)) if text.parse().is_ok_and(is_public))
 }
 
 /// Whether other machines can reach a listener at this address.

@@ -36,7 +36,7 @@ use crate::access::WatchedAccess;
 use crate::cluster_time::ClusterTime;
 use crate::config::Config;
 use crate::controller::{
-    CONTROLLER_INPUTS_MAX, ControllerDriver, ControllerInput, ControllerParts,
+    CONTROLLER_INPUTS_MAX, ControllerDriver, ControllerInput, ControllerParts, FOUNDER, Founder,
 };
 use crate::hosting::{NodeProblems, StartNotes};
 use crate::id::{ConfigVersion, MemberName, ProcessId};
@@ -215,6 +215,8 @@ impl NodeRuntime {
         app.spawn(DiskReporter::spec(Arc::downgrade(&disk)).name(DISK_REPORTER))
             .await
             .map_err(JoinError::Control)?;
+        let founder = Founder::spec(Arc::downgrade(&disk), inputs_sender.clone()).name(FOUNDER);
+        app.spawn(founder).await.map_err(JoinError::Control)?;
         let serve = |label, system| {
             listener
                 .serve(label, system)

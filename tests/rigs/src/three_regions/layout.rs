@@ -216,6 +216,9 @@ impl Layout {
         set("node.name", node.name.as_str().into());
         set("node.region", node.region.into());
         set("node.listen", node.listen.to_string().into());
+        if !node.listen.ip().is_loopback() {
+            set("cluster.form", true.into());
+        }
         set("node.data_dir", path(self.data_dir(&node.name)));
         set("tls.secret_file", path(self.secret_file()));
         for region in REGIONS {

@@ -278,12 +278,23 @@ fn a_cluster_may_be_told_to_form_never_or_after_a_lost_one() {
     assert!(!cluster("form = false").expect("a good file").form);
     let replacement = cluster("epochs_after = 3298534883401").expect("a good file");
     assert_eq!(replacement.first_version().0, 4);
-    let both = cluster("form = false\nepochs_after = 7").expect_err("they exclude each other");
-    assert_eq!(
-        both.to_string(),
-        "regions.toml:5:16: cluster.epochs_after: it cannot be used together with cluster.form = false; write instead: only one of \
-         them"
-    );
+}
+
+#[test]
+fn a_cluster_forms_by_itself_only_on_loopback() {
+    let forms = |listen, form: &[_]| {
+        let common = [
+            ("QUORATE_NODE_LISTEN", listen),
+            ("QUORATE_TLS_SECRET_FILE", "secret"),
+        ];
+        with_env(&[&common, form].concat())
+            .expect("it is valid")
+            .cluster
+            .form
+    };
+    assert!(forms("127.0.0.1:7400", &[]) && forms("[::1]:7400", &[]));
+    assert!(!forms("0.0.0.0:7400", &[]) && !forms("10.1.0.1:7400", &[]));
+    assert!(forms("0.0.0.0:7400", &[("QUORATE_CLUSTER_FORM", "true")]));
 }
 
 #[test]

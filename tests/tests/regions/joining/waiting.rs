@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
+use quorate_regions::cli::Exit;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tests::log_capture::LogCapture;
 use tests::simulate;
@@ -9,6 +11,7 @@ use tests::three_regions::ONE_NODE_EACH;
 use tracing::Level;
 
 use crate::cluster::config_file;
+use crate::operator::ask;
 
 /// Returns a cluster whose nodes are down and have empty disks.
 async fn unformed(regions: &[(&str, usize)]) -> TestCluster {
@@ -50,6 +53,36 @@ fn a_warning_says_how_many_voters_a_node_waits_for() {
         let words = "the region east: it has not formed yet \
                      (voters: 3 needed, 2 shown by discovery, 1 answering)";
         assert_warns(node, words).await;
+    });
+}
+
+#[test]
+fn nodes_without_data_wait_for_the_order_to_form_and_say_so() {
+    for regions in [&[("east", 1)][..], &[("east", 3)], &ONE_NODE_EACH] {
+        simulate(async || {
+            let site = unformed(regions).await;
+            for node in site.nodes() {
+                config_file::set(node, "cluster.form", "false");
+            }
+            let first = site.node("east", 0);
+            assert_warns(first, "Run `quorate form` only if").await;
+            let starts = join_all(site.nodes().map(TestNode::restart));
+            let (started, (exit, output)) = tokio::join!(starts, ask(first, "form"));
+            assert_eq!(exit, Exit::Well, "{output}");
+            assert!(started.iter().all(Result::is_ok), "{started:?}");
+            let (exit, output) = ask(first, "form").await;
+            assert!(exit == Exit::Problem && output.contains("exists already"));
+        });
+    }
+}
+
+#[test]
+fn the_order_to_form_names_a_region_whose_nodes_are_missing() {
+    simulate(async || {
+        let site = unformed(&ONE_NODE_EACH).await;
+        let (exit, output) = ask(site.node("east", 0), "form").await;
+        let is_named = output.contains("the region east has not formed");
+        assert!(exit == Exit::Problem && is_named, "{output}");
     });
 }
 

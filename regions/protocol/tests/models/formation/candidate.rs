@@ -253,7 +253,7 @@ fn nodes_that_may_not_form_a_region_wait_for_one_and_say_so() {
         let (_, status) = node.asked_by(attempt);
         assert_eq!(status.promised, None);
         let missing = node.formation.missing(node.now);
-        assert!(missing.contains("cluster.form is false"), "{missing}");
+        assert!(missing.contains("`quorate form`"), "{missing}");
     }
 }
 

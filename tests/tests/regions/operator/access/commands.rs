@@ -16,8 +16,10 @@ const CALL: &str = "client operator";
 const CHANGE: &str = "operator";
 
 /// The commands that ask a cluster, and the roles that may. `ROLE` stands for the one that asks.
-const DECISIONS: [(&str, &str); 35] = [
+const DECISIONS: [(&str, &str); 36] = [
     ("discover @regions.toml", "client viewer backup operator"),
+    // The cluster exists, so the command orders nothing. `internal` tries the order.
+    ("form", VIEW),
     ("status", VIEW),
     ("nodes", VIEW),
     ("history lobby", VIEW),

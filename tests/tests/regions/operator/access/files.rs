@@ -82,7 +82,13 @@ async fn check_says_what_a_file_allows_and_warns_of_rights_without_a_limit() {
             "limits nothing",
         ),
         (Site::new().with(public), "cross the network unencrypted"),
-        (Site::new(), "set `form = false`"),
+        (
+            Site::new().with(|it| {
+                it.set("node.listen", "0.0.0.0:7400")
+                    .set("cluster.form", true)
+            }),
+            "may form a second cluster",
+        ),
     ] {
         let (exit, output) = site.run("", check).await;
         assert!(
@@ -90,7 +96,7 @@ async fn check_says_what_a_file_allows_and_warns_of_rights_without_a_limit() {
             "{output}"
         );
     }
-    let site = with_tokens(&authority).with(|it| public(it).set("cluster.form", false));
+    let site = with_tokens(&authority).with(public);
     let (_, output) = site.run("", check).await;
     assert!(
         output.contains("the HTTP token backup\tbackup") && !output.contains("Warning"),

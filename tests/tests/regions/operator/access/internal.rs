@@ -48,6 +48,10 @@ decisions! {
     DiskReporter "quorate-regions::DiskReporter" "quorate.disk" {
         "viewer backup operator": problems,
     }
+    Founder "quorate-regions::Founder" "quorate.founder" {
+        "viewer backup operator": obstacle,
+        "operator": form,
+    }
     GroupReceiver "quorate-regions::GroupReceiver" "quorate.groups" {
         "": open update,
     }
