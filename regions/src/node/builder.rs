@@ -181,9 +181,9 @@ impl ClusterBuilder {
         Rows: IntoIterator<Item = (K, V)> + 'static,
     {
         self.types.add_stored(index.types(name.as_str()));
-        let rows = Arc::new(rows);
+        let (code, rows) = (rows.type_id(), Arc::new(rows));
         let make =
-            move |system: &System| index.function::<A, S, Rows>(system.clone(), rows.clone());
+            move |system: &System| index.function::<A, S, Rows>(system.clone(), code, rows.clone());
         self.indexes
             .add(name.as_str(), index.name(), Box::new(make));
         self

@@ -26,6 +26,12 @@ pub(super) fn monotonic_raw() -> u64 {
     nanos(ClockId::MonotonicRaw)
 }
 
+/// Returns a path of the running program, even if a deploy has replaced its file.
+#[expect(clippy::unnecessary_wraps, reason = "it can fail on other systems")]
+pub(super) fn executable() -> std::io::Result<std::path::PathBuf> {
+    Ok("/proc/self/exe".into())
+}
+
 /// Drops these bytes of a file from the kernel's cache. Errors are ignored, because the bytes then
 /// merely stay cached.
 pub(super) fn drop_cached(path: &Path, bytes: Range<u64>) {

@@ -5,6 +5,7 @@
 //!   an actor may act.
 //! - `disk`: the calls that read files and make them durable. In a simulation, `simulated_disk`
 //!   answers them, with the faults of `disk_faults`.
+//! - `executable`: tells one build of this program from another.
 //! - `memory`: the memory that this process has taken, and its limit.
 //! - `platform`: all that differs between Linux (`linux.rs`) and macOS (`portable.rs`).
 //! - `random`: random numbers for ids and jitter.
@@ -17,6 +18,7 @@ pub(crate) mod clock;
 pub(crate) mod disk;
 #[cfg(feature = "test-util")]
 pub(crate) mod disk_faults;
+pub(crate) mod executable;
 pub(crate) mod memory;
 #[cfg_attr(all(target_os = "linux", not(quorate_portable)), path = "linux.rs")]
 #[cfg_attr(any(quorate_portable, not(target_os = "linux")), path = "portable.rs")]

@@ -37,6 +37,10 @@ pub(super) fn monotonic_raw() -> u64 {
     monotonic()
 }
 
+pub(super) fn executable() -> std::io::Result<std::path::PathBuf> {
+    std::env::current_exe()
+}
+
 /// macOS has no call that drops a part of a file from its cache.
 pub(super) fn drop_cached(_: &Path, _: Range<u64>) {}
 

@@ -259,8 +259,14 @@ fn finds_trust_in_the_fill_of_an_earlier_holder() {
 /// The photos change 15 ms apart, so the crash finds one at each step of an update. Every second
 /// one changes again while its first change is under way.
 async fn crash() -> Outcome {
+    crash_behind(0).await
+}
+
+/// So many photos without tags come first in their shards, where the next holder takes its sample.
+async fn crash_behind(untagged: usize) -> Outcome {
     let cluster = far_regions(with_indexes).await?;
     let node = cluster.node("east", 0);
+    join_all((0..untagged).map(async |it| tag(node, &format!("-{it}"), &[]).await)).await;
     let keys: Vec<_> = (0..48).map(|it| format!("{it:03}")).collect();
     join_all(keys.iter().map(|key| tag(node, key, &[1]))).await;
     sleep(20 * SECOND).await;
@@ -297,6 +303,7 @@ fn an_update_may_be_cut_short_at_each_step() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_change_that_is_lost_with_its_node() {
+    let crash = async || crash_behind(1_500).await;
     is_found(ActorMutation::ForgetsIndexChange, crash, DIFFERS);
 }
 

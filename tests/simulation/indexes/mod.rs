@@ -3,10 +3,11 @@
 //! - `sweep`: random saves under all faults and with changing programs.
 //! - `reads`: keys, ranges, pages, places and the delay at a distance.
 //! - `changes`: all that changes rows beside a plain save: fills, deletions, restores and crashes.
-//! - `conversions`: the same for a state whose type has changed.
+//! - `conversions`: the same for a state whose type has changed, and `functions` for a function.
 
 mod changes;
 mod conversions;
+mod functions;
 mod reads;
 #[cfg(feature = "slow")]
 mod sweep;

@@ -14,6 +14,7 @@
 //!
 //! Each byte of an encoded key becomes the character with that code point, preserving the order.
 
+use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate::durable::SaveError;
@@ -73,6 +74,12 @@ impl IndexId {
         Self(hash(&["from", &shape.to_string()]))
     }
 
+    /// Returns the id that stands for one function of one executable. It is added to the
+    /// `FillRecord` once a pass has compared all rows with the results of that function.
+    pub(super) fn of_code(executable: u64, function: TypeId) -> Self {
+        Self(hash(&["code", &format!("{executable} {function:?}")]))
+    }
+
     pub(super) fn prefix(self) -> String {
         format!("i{:016x}", self.0)
     }
@@ -105,6 +112,13 @@ impl RowList {
     /// and the new keys. The record may then have no room for the keys of a further update.
     pub(super) fn is_overfull(&self) -> bool {
         bytes_of(&self.rows) > LIST_BYTES_MAX
+    }
+
+    /// Returns whether two lists have different rows in one index.
+    pub(super) fn differs_in(&self, other: &Self, index: IndexId) -> bool {
+        let prefix = index.prefix();
+        let is_in = |row: &(&String, &Vec<u8>)| row.0.starts_with(&prefix);
+        (self.rows.iter().filter(is_in)).ne(other.rows.iter().filter(is_in))
     }
 
     /// Adds the writes that lead from this stored list to a new one.

@@ -11,6 +11,10 @@
 //! holder just before it wrote that record, and if this program adds no conversion from an earlier
 //! type of the state. Otherwise all indexes begin as incomplete, as a new index does. An index
 //! whose function fails for some state is incomplete until a pass ends without such a failure.
+//!
+//! A deploy may change a function. So each holder compares the rows of a few keys before readers
+//! get an answer, and the first holder with a new executable makes a pass while they get answers.
+//! The first difference makes the index incomplete until that pass ends.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,6 +27,7 @@ use super::encoding::{FILL_KEY, FillRecord, IndexId, LISTS, LISTS_END, decode, e
 use crate::backoff::Backoff;
 use crate::id::Epoch;
 use crate::mutations::Mutation;
+use crate::os::executable;
 use crate::persistence::ShardRecords;
 use crate::persistence::rows::RowHost;
 use crate::records::{KeyRange, PAGE_KEYS_MAX, WallTime};
@@ -39,6 +44,8 @@ const REMOVAL_DELAY: Duration = Duration::from_mins(10);
 /// checks. One check is not enough, because a new holder may still be comparing the regions.
 const LOOKS: usize = 4;
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
+/// The number of keys whose rows each new holder compares with their states.
+const SAMPLE_KEYS: u16 = 16;
 /// The duration of a pass after which the status reports an unfilled index.
 const REPORTED_AFTER: Duration = Duration::from_secs(10);
 
@@ -57,7 +64,13 @@ impl ShardRecords {
             .clone()
             .flat_map(|it| it.conversions.clone())
             .collect();
-        let wanted: BTreeSet<_> = indexes.map(|it| it.id).chain(conversions.clone()).collect();
+        let mut wanted = conversions.clone();
+        for index in indexes {
+            wanted.extend([
+                index.id,
+                IndexId::of_code(executable::id().await, index.code),
+            ]);
+        }
         if wanted.is_empty() {
             self.indexes.filled.send_replace(Some(BTreeSet::new()));
             sleep(REMOVAL_DELAY).await;
@@ -85,13 +98,7 @@ impl ShardRecords {
                 .is_some_and(|it| it.is_final && it.filled == wanted),
             filled: last.map_or_else(BTreeSet::new, |it| &it.filled & &wanted),
         };
-        let mut fill = self.indexes.fill.lock().await;
-        self.publish_fill(&record).await;
-        *fill = Some(Fill {
-            record,
-            failed: BTreeSet::new(),
-        });
-        drop(fill);
+        self.begin_fill(record).await;
         loop {
             let mut pauses = PASSES;
             while !self.advance_fill(&wanted).await {
@@ -100,6 +107,27 @@ impl ShardRecords {
             }
             self.indexes.pass_wanted.notified().await;
         }
+    }
+
+    /// Publishes the first fill record of this holder, without the indexes that fail the sample.
+    async fn begin_fill(&self, record: FillRecord) {
+        let needs_sample = !record.filled.is_empty() && !Mutation::TrustsAnyFill.is_planted();
+        let failed = BTreeSet::new();
+        *self.indexes.fill.lock().await = Some(Fill { record, failed });
+        if needs_sample {
+            persistently(|| self.update_sample()).await;
+        }
+        if let Some(fill) = &*self.indexes.fill.lock().await {
+            self.publish_fill(&fill.record).await;
+        }
+    }
+
+    async fn update_sample(&self) -> Result<(), SaveError> {
+        let keys = self.keys("", SAMPLE_KEYS).await?.keys;
+        if keys.is_empty() {
+            return Ok(());
+        }
+        self.update_indexes(keys, true).await
     }
 
     /// Makes a pass if that can complete an index or make the fill record final. Returns whether
@@ -132,12 +160,16 @@ impl ShardRecords {
         record.is_final
     }
 
-    /// Marks indexes as incomplete, for readers and later holders. Call this before removing the
-    /// rows of a state whose function fails, or a reader could take a partial index for complete.
+    /// Marks indexes as incomplete, for readers and later holders. Those whose functions have
+    /// `changed` come back with the end of a pass, and the `failing` ones need a pass without a
+    /// failure. Call this before changing their rows, or a reader could take a partial index for
+    /// complete.
     pub(super) async fn note_incomplete(
         &self,
-        indexes: BTreeSet<IndexId>,
+        changed: BTreeSet<IndexId>,
+        failing: BTreeSet<IndexId>,
     ) -> Result<(), SaveError> {
+        let indexes = &changed | &failing;
         if indexes.is_empty() {
             return Ok(());
         }
@@ -148,7 +180,7 @@ impl ShardRecords {
             self.publish_fill(record).await;
             self.indexes.pass_wanted.notify_one();
         }
-        failed.extend(indexes);
+        failed.extend(failing);
         Ok(())
     }
 

@@ -22,6 +22,7 @@ mod fill;
 mod pages;
 mod update;
 
+use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -56,6 +57,8 @@ pub(crate) struct IndexFunction {
     pub(crate) id: IndexId,
     /// One id for each earlier type of the state that this program converts (X5).
     pub(crate) conversions: Vec<IndexId>,
+    /// Tells the functions of one executable apart.
+    pub(crate) code: TypeId,
     pub(crate) rows: Arc<MakeRows>,
 }
 

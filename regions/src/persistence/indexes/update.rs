@@ -94,7 +94,7 @@ impl ShardRecords {
     /// Updates the index rows of `keys`, which must be distinct and sorted because they are locked
     /// in order. Set `is_pass` in a pass over all keys: few of them have changes, so their records
     /// are read in one batch. An index whose function fails for a key gets no rows of that key, and
-    /// becomes incomplete.
+    /// becomes incomplete. So does an index whose rows differ although no save has changed them.
     pub(super) async fn update_indexes(
         &self,
         keys: Vec<String>,
@@ -111,9 +111,15 @@ impl ShardRecords {
         let records = self.confirmed_records(&keys, is_pass).await?;
         let lists = host.get(keys.iter().map(|it| RowList::key(it)).collect());
         let (mut steps, mut failing, mut result) = (RowSteps::default(), BTreeSet::new(), Ok(()));
+        let mut changed = BTreeSet::new();
         for ((key, record), list) in keys.iter().zip(records).zip(lists.await?) {
+            let must_match = is_pass && !has_outbox(record.as_ref());
             let new = self.rows_of_record(key, &record.unwrap_or_default(), &mut failing);
             let list: RowList = decode(list)?.unwrap_or_default();
+            if must_match {
+                let indexes = self.backend.indexes().iter().map(|it| it.id);
+                changed.extend(indexes.filter(|it| list.differs_in(&new, *it)));
+            }
             if list.is_overfull() {
                 // The list has no room for the keys of further rows. So only delete the old rows
                 // now, and fail, so that the next attempt adds the new rows.
@@ -123,7 +129,7 @@ impl ShardRecords {
                 list.change_to(&new, key, &mut steps)?;
             }
         }
-        self.note_incomplete(failing).await?;
+        self.note_incomplete(changed, failing).await?;
         for changes in steps {
             host.write(changes).await?;
         }

@@ -120,6 +120,7 @@ impl<K: TableKey, V: Storable> Index<K, V> {
     pub(crate) fn function<A: Stateful<S>, S: Storable, Rows>(
         self,
         system: System,
+        code: std::any::TypeId,
         rows: Arc<dyn Fn(&S) -> Rows + Send + Sync>,
     ) -> IndexFunction
     where
@@ -139,6 +140,7 @@ impl<K: TableKey, V: Storable> Index<K, V> {
         IndexFunction {
             name: self.name,
             id: self.id(),
+            code,
             conversions: shapes.into_iter().map(IndexId::of_conversion).collect(),
             rows: Arc::new(move |saved| {
                 let caught = catch_unwind(AssertUnwindSafe(|| encoded_rows(saved)));
