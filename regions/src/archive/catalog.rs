@@ -219,11 +219,11 @@ impl SegmentName {
     }
 
     fn parse(name: &str) -> Option<Self> {
-        let mut parts = name.rsplit('/').next()?.split('-');
-        Some(Self {
-            level: parts.next()?.parse().ok()?,
-            time: WallTime(parts.next()?.parse().ok()?),
-        })
+        let mut parts = name.rsplit('/').next()?.splitn(3, '-');
+        let (level, time) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+        // An interrupted copy may leave a file whose name has a further ending.
+        let time = WallTime(time);
+        is_id(parts.next()?).then_some(Self { level, time })
     }
 }
 
@@ -257,7 +257,10 @@ pub(super) async fn list_bases(
     store: &ArchiveStore,
     history: &str,
 ) -> Result<BTreeMap<String, Tick>, ArchiveError> {
-    let began = |name: &str| name.rsplit('/').next()?.split_once('-')?.0.parse().ok();
+    let began = |name: &str| {
+        let (tick, id) = name.rsplit('/').next()?.split_once('-')?;
+        tick.parse().ok().filter(|_| is_id(id))
+    };
     let names = store.list(&format!("{history}/bases")).await?.into_iter();
     Ok(names
         .filter_map(|it| began(&it).map(|tick| (it, tick)))

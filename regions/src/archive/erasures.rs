@@ -56,7 +56,7 @@ impl Erasures {
         let actor = hex::encode(signer.sign(&[&receiver_name("", name), key]));
         let text = format!("{FOLDER}/{tick:013}-{actor}");
         let name = format!("{text}-{}", hex::encode(signer.sign(&[&text])));
-        store.put(&name, Vec::new()).await
+        Ok(store.put(&name, Vec::new()).await?.is_some())
     }
 
     /// Returns whether an item must be left out. `base_tick` is the first tick of the base that

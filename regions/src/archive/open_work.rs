@@ -79,7 +79,9 @@ impl OpenWork {
         erasures: &[Erasures],
     ) -> Result<bool, ArchiveError> {
         let EntryContent::Unsent(message) = entry else {
-            self.last = None;
+            if matches!(entry, EntryContent::Confirmation) {
+                self.last = None;
+            }
             return Ok(!self.has_dropped_last);
         };
         self.end_actor(owner)?;

@@ -106,8 +106,8 @@ section! {
         /// unspecified address such as `0.0.0.0`, it is the machine's host name and the port of
         /// `listen`.
         advertise: HostPort = { host_port, derived, example "web3.us-east.internal:7400" },
-        /// Directory for the node's copy of the region's state. A relative path starts at the folder
-        /// of the configuration file.
+        /// Directory for the node's copy of the region's state. A relative path starts at the
+        /// folder of the configuration file.
         data_dir: PathBuf = { path, required, example "/var/lib/shop" },
         /// The names whose data the node holds for a restore without running their actors, or `"*"`
         /// for all names.
@@ -266,6 +266,12 @@ section! {
         keep: Duration = { duration in "1m"..="3660d", default "30d" },
         /// The address of an S3 server that is not Amazon's.
         endpoint: Option<String> = { text, optional, example "https://s3.example.com" },
+        /// The region of the bucket. With a single bucket, the default is `AWS_REGION`.
+        region: Option<String> = { text, optional, example "eu-central-1" },
+        /// A file with lines such as `AWS_ACCESS_KEY_ID=..`, which replace the variables.
+        credentials_file: Option<PathBuf> = { path, optional, example "/etc/shop/bucket.env" },
+        /// Whether each write has a checksum, which Object Lock demands and a few servers refuse.
+        checksums: bool = { boolean, default true, example false },
         /// Whether the command asks the machine's metadata service for the credentials of S3.
         instance_role: bool = { boolean, default false, example true },
         /// The memory in which each node keeps its newest saves for the archive, in MiB.

@@ -14,6 +14,7 @@
 //! - `store`: the folder or the bucket; `keys` seals and opens the parts of an object.
 //! - `writer`, `reader`: write and read one object. `merged` reads many objects as one sequence.
 
+mod bucket;
 mod keys;
 mod merged;
 mod reader;

@@ -4,21 +4,17 @@
 //! conditional writes.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::buffered::BufWriter;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::prefix::PrefixStore;
-use object_store::{
-    ClientConfigKey, GetOptions, GetRange, ObjectStore, ObjectStoreExt as _, RetryConfig,
-};
+use object_store::{GetOptions, GetRange, ObjectStore, ObjectStoreExt as _};
 use quorate::host::erased;
 use tokio::io::AsyncWriteExt as _;
 
+use super::bucket;
 use super::keys::ArchiveKeyRing;
 use crate::archive::ArchiveError;
 use crate::config::{ArchiveConfig, Config};
@@ -26,24 +22,6 @@ use crate::id::PlaceName;
 
 /// The size of each part of a multipart upload. S3 accepts at most 10,000 parts.
 const PART_BYTES: usize = 8 << 20;
-/// How often, and for how long, a request to S3 is repeated.
-const RETRIES_MAX: usize = 3;
-const RETRY_TIME: Duration = Duration::from_secs(10);
-
-/// The combinations of settings that supply credentials. Without any of them, the S3 client would
-/// ask the metadata service of its machine.
-const CREDENTIALS: [&[AmazonS3ConfigKey]; 4] = [
-    &[AmazonS3ConfigKey::AccessKeyId],
-    &[
-        AmazonS3ConfigKey::WebIdentityTokenFile,
-        AmazonS3ConfigKey::RoleArn,
-    ],
-    &[AmazonS3ConfigKey::ContainerCredentialsRelativeUri],
-    &[
-        AmazonS3ConfigKey::ContainerCredentialsFullUri,
-        AmazonS3ConfigKey::ContainerAuthorizationTokenFile,
-    ],
-];
 
 pub(crate) struct ArchiveStore {
     objects: Arc<dyn ObjectStore>,
@@ -62,6 +40,7 @@ pub(super) struct ObjectUpload {
 impl ArchiveStore {
     /// Opens the archive of a confined place, or else the common one.
     pub(crate) fn open(config: &Config, place: Option<&PlaceName>) -> Result<Arc<Self>, String> {
+        bucket::check_all(config)?;
         let start = &config.folder;
         let found = config.archives().find(|it| it.0 == place);
         let config = found.map(|it| it.1.clone()).ok_or_else(|| {
@@ -70,7 +49,7 @@ impl ArchiveStore {
         })?;
         let keys = ArchiveKeyRing::read(&config.key_file)?;
         let objects = match config.url.split_once("://") {
-            Some(("s3", place)) => bucket(place, &config),
+            Some(("s3", place)) => bucket::open(place, &config),
             Some(("file", path)) => folder(&start.join(path)),
             None => folder(&start.join(&config.url)),
             Some(_) => Err("write s3://BUCKET/PREFIX, or the path of a folder".to_owned()),
@@ -158,16 +137,30 @@ impl ArchiveStore {
         }
     }
 
-    /// Writes a short object without encryption. Returns whether the store keeps old versions of
-    /// its objects.
+    /// Writes a short object without encryption. Returns its version, if the store keeps old
+    /// versions of its objects.
     pub(in crate::archive) async fn put(
         &self,
         name: &str,
         bytes: Vec<u8>,
-    ) -> Result<bool, ArchiveError> {
+    ) -> Result<Option<String>, ArchiveError> {
         let written = self.objects.put(&Path::from(name), bytes.into()).await;
         let version = written.map_err(|it| self.failure("written", &it))?.version;
-        Ok(version.is_some_and(|it| it != "null"))
+        Ok(version.filter(|it| it != "null"))
+    }
+
+    /// Returns whether the store still has this version of an object.
+    pub(in crate::archive) async fn has_version(
+        &self,
+        name: &str,
+        version: &str,
+    ) -> Result<bool, ArchiveError> {
+        let options = GetOptions::new().with_version(Some(version));
+        match self.objects.get_opts(&Path::from(name), options).await {
+            Ok(_) => Ok(true),
+            Err(object_store::Error::NotFound { .. }) => Ok(false),
+            Err(error) => Err(self.failure("read", &error)),
+        }
     }
 
     pub(super) fn upload(self: &Arc<Self>, name: String) -> ObjectUpload {
@@ -218,34 +211,6 @@ impl Drop for ObjectUpload {
     }
 }
 
-fn bucket(place: &str, config: &ArchiveConfig) -> Result<Arc<dyn ObjectStore>, String> {
-    let (bucket, prefix) = place.split_once('/').unwrap_or((place, ""));
-    let mut client = AmazonS3Builder::from_env()
-        .with_bucket_name(bucket)
-        .with_retry(RetryConfig {
-            max_retries: RETRIES_MAX,
-            retry_timeout: RETRY_TIME,
-            ..RetryConfig::default()
-        });
-    let is_set = |key: &AmazonS3ConfigKey| client.get_config_value(key).is_some();
-    if !config.instance_role && !CREDENTIALS.iter().any(|keys| keys.iter().all(is_set)) {
-        return Err("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use the role of this machine with `instance_role = true` in [archive]".to_owned());
-    }
-    if let Some(endpoint) = &config.endpoint {
-        client = client.with_endpoint(endpoint);
-        if endpoint.starts_with("http://") {
-            let no_authorities = AmazonS3ConfigKey::Client(ClientConfigKey::NoSystemCertificates);
-            client = client
-                .with_allow_http(true)
-                .with_config(no_authorities, "true");
-        }
-    }
-    // This fails, harmlessly, if the program has already installed another crypto provider.
-    let _ = quorate::host::crypto_provider().install_default();
-    let bucket = client.build().map_err(|it| it.to_string())?;
-    Ok(Arc::new(PrefixStore::new(bucket, prefix)))
-}
-
 fn folder(path: &std::path::Path) -> Result<Arc<dyn ObjectStore>, String> {
     // Do not create the folder, because that might hide a volume that is not mounted.
     if !path.is_dir() {
@@ -263,6 +228,7 @@ fn simulated_folder(key_file: &std::path::Path) -> Option<Arc<dyn ObjectStore>> 
     use std::cell::RefCell;
     use std::collections::BTreeMap;
     use std::path::PathBuf;
+    use std::time::Duration;
 
     use object_store::memory::InMemory;
     use object_store::throttle::{ThrottleConfig, ThrottledStore};

@@ -7,6 +7,7 @@
 //! - `bases`: copies each part once a day, and after a gap in its notes. `schedule` decides when.
 //! - `upkeep`: merges segments, and deletes what is older than `keep`.
 //! - `other_histories`: deletes the histories of earlier clusters.
+//! - `versions`: notices a bucket that keeps what is deleted.
 //!
 //! All lasting state is in the store, and each object is either complete or absent. So the command
 //! may be killed at any time, and several commands may run at once.
@@ -18,6 +19,7 @@ mod schedule;
 mod segments;
 mod start;
 mod upkeep;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

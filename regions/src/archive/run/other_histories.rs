@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use super::Archiver;
+use super::versions::note_name;
 use crate::archive::ArchiveError;
 use crate::archive::catalog::{cluster_of, histories, list_bases, list_segments};
 use crate::records::WallTime;
@@ -52,7 +53,9 @@ impl Archiver {
             return Ok(false);
         }
         // The `keep` goes last, so that the next command can finish an interrupted deletion.
-        for name in (segments.keys().chain(bases.keys())).chain([&keep_name(history)]) {
+        for name in
+            (segments.keys().chain(bases.keys())).chain([&note_name(history), &keep_name(history)])
+        {
             self.store.delete(name).await?;
         }
         self.announce(format!(

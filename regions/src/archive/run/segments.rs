@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::{Archiver, REVIEW_EVERY};
 use crate::archive::ArchiveError;
 use crate::archive::catalog::SegmentName;
 use crate::archive::coverage::Coverage;
 use crate::archive::objects::ObjectWriter;
+use crate::backoff::Backoff;
 use crate::journal::{ArchiveItem, Tick, TickSet};
 use crate::os::wall_clock;
 use crate::records::WallTime;
@@ -23,6 +24,9 @@ pub(super) const WRITING: &str = "writing";
 const GATHER_TIME: Duration = Duration::from_millis(300);
 /// The longest time between two segments. Each costs a request, also in a cluster at rest.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// The time limits of the attempts to write one segment. The first is short, because one silent
+/// request holds up all later saves. They grow, so that a slow store succeeds too.
+const WRITE_TIMEOUTS: Backoff = Backoff::new(Duration::from_secs(4), Duration::from_mins(4));
 /// The size in memory at which a segment takes no more input.
 const SEGMENT_BYTES: usize = 16 << 20;
 /// If a tick is further than this ahead of the real time, the segment records the real time at
@@ -95,13 +99,7 @@ impl Archiver {
             }
             if has_news || awaited.is_some() || written.elapsed() >= PAUSE_MAX {
                 items.sort_unstable_by(|a, b| a.0.cmp(&b.0));
-                // Retry until the write succeeds. Meanwhile the nodes keep their newer notes.
-                while self
-                    .note(WRITING, self.write_segment(&items, &coverage).await)
-                    .is_none()
-                {
-                    sleep(REVIEW_EVERY).await;
-                }
+                self.store_segment(&items, &coverage).await;
                 (coverage, written) = (Coverage::default(), Instant::now());
             }
         }
@@ -115,6 +113,22 @@ impl Archiver {
         }
         let early = ticks.last().filter(|it| *it > time.after(AHEAD_MAX).0);
         coverage.early_ticks.extend(early.map(|it| (it, time)));
+    }
+
+    /// Retries until the write succeeds. Meanwhile the nodes keep their newer notes. An attempt
+    /// that was given up may still arrive, which only repeats the segment (H4).
+    async fn store_segment(&self, items: &[ArchiveItem], coverage: &Coverage) {
+        let mut limits = WRITE_TIMEOUTS;
+        loop {
+            let limit = limits.next_pause();
+            let written = timeout(limit, self.write_segment(items, coverage)).await;
+            let late =
+                |_| Err(format!("the store has not taken an object within {limit:?}").into());
+            if self.note(WRITING, written.unwrap_or_else(late)).is_some() {
+                return;
+            }
+            sleep(REVIEW_EVERY).await;
+        }
     }
 
     async fn write_segment(

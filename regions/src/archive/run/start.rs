@@ -71,6 +71,9 @@ pub(super) async fn check(
     for name in known.keys().filter(|it| !names.contains_key(*it)) {
         printer.line(format_args!("warning: {name} is not archived any more"));
     }
+    if let Some(endpoint) = &store.config.endpoint {
+        printer.line(format_args!("the server of the archive is {endpoint}"));
+    }
     printer.line(format_args!(
         "the history of this cluster is {}/{}",
         store.config.url.trim_end_matches('/'),

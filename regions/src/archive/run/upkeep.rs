@@ -41,6 +41,10 @@ impl Archiver {
         loop {
             let done = self.upkeep(&mut notes).await;
             self.note("the upkeep of the archive", done);
+            if self.store.config.url.starts_with("s3://") {
+                let checked = self.check_versions(wall_clock::now().into()).await;
+                self.note("the freeing of old objects", checked);
+            }
             // Wait for a random extra time, so that two commands seldom do the same work.
             let now = WallTime::from(wall_clock::now()).0;
             let next_minute = now.next_multiple_of(60_000) - now;

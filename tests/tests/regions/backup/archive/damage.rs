@@ -23,6 +23,11 @@ async fn damage_and_a_wrong_key_give_errors_and_never_a_wrong_state() {
     assert!(whole.contains("[1,2]"), "{whole}");
 
     let objects = objects_in(archive.0.path());
+    // An interrupted copy leaves such files, which are no objects.
+    for path in &objects {
+        fs::write(path.with_extension("3f2a9c1b.partial"), "part").unwrap();
+    }
+    world.run("archive verify").await.unwrap();
     let mut refusals = 0;
     for path in &objects {
         let bytes = fs::read(path).unwrap();
