@@ -9,7 +9,7 @@ use crate::actor::context::{AnyContext, Context};
 use crate::durable::Saving;
 use crate::message::Storable;
 use crate::storage::sealed::Encode;
-use crate::storage::{Change, EntryChange, TableKey, millis};
+use crate::storage::{Change, EntryChange, SaveError, TableKey, millis};
 
 impl<A: Actor> Context<A> {
     /// Saves an entry of a [`Table`], in place of one with the same key.
@@ -70,8 +70,10 @@ impl<A: Actor> Saving<'_, A> {
         V: Storable,
     {
         table.note_use(self.cx.system(), A::NAME);
-        if let Some(kept) = table.kept {
-            self.cx.any().check_lifetime(table.name, kept);
+        if let Some(kept) = table.kept
+            && let Err(refusal) = self.cx.any().check_lifetime(table.name, kept)
+        {
+            return self.with(Err(refusal));
         }
         let entry = table.stored().encode(key, value, table.kept.map(millis));
         self.with_entry(entry.map(EntryChange::Put))
@@ -97,15 +99,16 @@ impl<A: Actor> Saving<'_, A> {
 }
 
 impl AnyContext<'_> {
-    /// Warns if a table keeps its entries for longer than the actor's `forget_after` time, because
-    /// the actor's data then stays until they have expired.
-    fn check_lifetime(&mut self, table: &'static str, kept: Duration) {
-        let text = "the `keep_for` of a table is longer than the `forget_after` of its actor, whose \
-                    state stays until all entries have expired; shorten `keep_for`, or leave it out";
+    /// Refuses a table that keeps its entries for longer than the actor's `forget_after` time,
+    /// because the actor's data would stay until they have expired.
+    fn check_lifetime(&mut self, table: &str, kept: Duration) -> Result<(), SaveError> {
         let lifetime = self.durable().and_then(|it| it.record().store().lifetime());
-        if lifetime.is_some_and(|it| kept > it) && self.is_first_warning(text, table) {
-            let actor = self.header().type_name();
-            tracing::warn!(target: "quorate::exit", actor, table, "{text}");
+        if lifetime.is_some_and(|it| kept > it) {
+            return Err(SaveError::Failed(format!(
+                "the `keep_for` of the table `{table}` is longer than the `forget_after` of its \
+                 actor; shorten `keep_for`, or leave it out"
+            )));
         }
+        Ok(())
     }
 }

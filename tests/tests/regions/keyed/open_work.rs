@@ -209,13 +209,13 @@ fn metrics_have_the_number_and_the_age_of_the_work_that_waits() {
 }
 
 #[test]
-fn the_log_names_a_table_that_keeps_a_state_beyond_its_lifetime() {
+fn an_entry_that_would_keep_a_state_beyond_its_lifetime_is_refused() {
     simulate(async || {
-        let (log, _guard) = LogCapture::install(Level::WARN);
         let (_site, carts, _) = start(9).await;
-        for key in ["ann", "bob"] {
-            carts.get(key).visit().await.unwrap().unwrap();
-        }
-        assert_logged_once(&log.take(), &["`keep_for`", "`forget_after`", "visits"]);
+        let refusal = format!("{:?}", carts.get("ann").visit().await);
+        assert!(
+            refusal.contains("`visits` is longer than the `forget_after`"),
+            "{refusal}"
+        );
     });
 }
