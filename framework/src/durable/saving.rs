@@ -164,7 +164,13 @@ impl<'c, A: Actor> Saving<'c, A> {
         let message = message.map_err(|error| {
             SaveError::Failed(format!("`{}` cannot be a reminder: {error}", M::NAME))
         });
-        self.with(message.map(|message| Change::remind(name, message, due)))
+        let change = message.map(|message| Change::remind(name, message, due));
+        // A deploy may have renamed the reminder, which would then run twice in each period.
+        let starting = self.cx.durable_ref().filter(|it| it.is_starting);
+        match (starting.zip(change.as_ref().ok())).and_then(|(it, new)| it.record().renaming(new)) {
+            Some(renaming) => self.with(Ok(renaming)).with(change),
+            None => self.with(change),
+        }
     }
 
     /// Returns this write, or the error of its first change that cannot be saved. After an error

@@ -367,6 +367,11 @@ impl OpenRecord {
         reminders.iter().any(|it| it.number == number)
     }
 
+    /// As [`Change::renaming`].
+    pub(crate) fn renaming(&self, change: &Change) -> Option<Change> {
+        change.renaming(self.extras())
+    }
+
     pub(crate) fn has_reminder_named(&self, name: &str) -> bool {
         self.extras().reminders.iter().any(|it| it.name == name)
     }

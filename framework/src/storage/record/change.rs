@@ -17,6 +17,11 @@ pub(crate) enum Change {
     Forget,
     Remind(String, SavedMessage, DueTime),
     Cancel(String),
+    /// Gives a reminder another name, and keeps its times.
+    Rename {
+        from: String,
+        to: String,
+    },
     /// Removes the reminder whose handler runs, or reschedules it if it is periodic.
     Done,
     /// Postpones the reminder whose handler has just failed.
@@ -85,6 +90,21 @@ impl Change {
         }
     }
 
+    /// If this sets a periodic reminder that is saved only under another name, returns the change
+    /// that renames the saved one.
+    pub(crate) fn renaming(&self, saved: &Extras) -> Option<Self> {
+        let Self::Remind(name, message, DueTime::Every(length)) = self else {
+            return None;
+        };
+        let mut reminders = saved.reminders.iter();
+        if reminders.clone().any(|it| it.name == *name) {
+            return None;
+        }
+        let same = reminders.find(|it| it.has_period(*length) && it.message == *message)?;
+        let (from, to) = (same.name.clone(), name.clone());
+        Some(Self::Rename { from, to })
+    }
+
     /// Returns whether this sets a periodic reminder that is saved already.
     pub(crate) fn is_in(&self, saved: &Extras) -> bool {
         let Self::Remind(name, message, DueTime::Every(length)) = self else {
@@ -128,6 +148,11 @@ impl Change {
                 );
             }
             Self::Cancel(name) => reminders.retain(|it| it.name != name),
+            Self::Rename { from, to } => {
+                if let Some(renamed) = reminders.iter_mut().find(|it| it.name == from) {
+                    renamed.name = to;
+                }
+            }
             Self::Done => {
                 let served = |it: &mut Reminder| Some(it.number) == serving;
                 let done = reminders.extract_if(.., served).next();

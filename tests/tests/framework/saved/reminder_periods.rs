@@ -16,6 +16,8 @@ struct World {
     system: System,
     store: ScriptedStore,
     began: SystemTime,
+    /// The name of the reminder.
+    name: &'static str,
     runs: Log<u64>,
 }
 
@@ -26,6 +28,7 @@ impl World {
             system: System::new("test"),
             began: store.clock().now_at_once(),
             store,
+            name: "report",
             runs: Log::default(),
         }
     }
@@ -63,8 +66,10 @@ impl Reporter {
     }
 
     pub async fn every(&mut self, period: u64, kind: &str, cx: &mut Context<Self>) -> Saved {
-        cx.remind_every("report", Duration::from_secs(period), |me| me.report(kind))
-            .await
+        cx.remind_every(self.0.name, Duration::from_secs(period), |me| {
+            me.report(kind)
+        })
+        .await
     }
 
     pub async fn report(&mut self, kind: &str, cx: &mut Context<Self>) -> Saved {
@@ -89,6 +94,14 @@ async fn each_start_may_set_a_period_without_moving_its_next_run_and_without_a_w
     }
     assert_eq!(runs, [10, 20, 30]);
     assert_eq!(world.store.saves(), 1 + runs.len());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_start_that_renames_a_period_keeps_its_times_and_does_not_double_it() {
+    let mut world = World::new();
+    assert_eq!(world.run(10, "plain", 15).await, [10]);
+    world.name = "summary";
+    assert_eq!(world.run(10, "plain", 22).await, [20, 30]);
 }
 
 #[tokio::test(start_paused = true)]
