@@ -5,7 +5,6 @@
 //! or rows.
 
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::io::{self, Seek as _, Write as _};
 use std::path::Path;
 use std::sync::Arc;
@@ -13,7 +12,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quorate::durable::StoredState;
 use quorate::host::{EntryReader, SpaceEntries};
-use tempfile::SpooledTempFile;
 use tokio::time::Instant;
 
 use super::arguments::ExtractArguments;
@@ -31,6 +29,7 @@ use crate::backup::client::past_time::MomentArguments;
 use crate::backup::format::lines::{Counts, Line, write_line};
 use crate::backup::format::reader::no_temporary;
 use crate::backup::format::writer::BackupWriter;
+use crate::backup::format::{BackupFile, SealedFile};
 use crate::backup::protocol::{BackupItem, SavedActor, SavedEntry};
 use crate::config::Config;
 use crate::id::Part;
@@ -104,7 +103,7 @@ pub(crate) async fn backup_of(
     selection: &Selection,
     path: Option<&Path>,
     printer: &mut Printer<'_>,
-) -> Result<File, ArchiveError> {
+) -> Result<BackupFile, ArchiveError> {
     let now = WallTime::from(wall_clock::now());
     let wanted = WantedMoment {
         time: arguments.at.and_then(|it| it.time(now)),
@@ -348,7 +347,7 @@ impl Extraction<'_, '_, '_> {
         // in which the record names them. So each space gets its own buffer.
         let mut lines: Vec<_> = spaces
             .iter()
-            .map(|_| SpooledTempFile::new(BUFFER_BYTES))
+            .map(|_| SealedFile::new(BUFFER_BYTES))
             .collect();
         let mut row_spaces = Vec::new();
         for (index, space) in spaces.into_iter().enumerate() {
@@ -382,7 +381,7 @@ impl Extraction<'_, '_, '_> {
         &mut self,
         owner: &ItemId,
         reader: &mut EntryReader,
-        (space, lines): (usize, &mut SpooledTempFile),
+        (space, lines): (usize, &mut SealedFile),
         (key, value): (Bytes, Bytes),
     ) -> Result<(), ArchiveError> {
         if reader.is_outbox(space) {
@@ -400,10 +399,10 @@ impl Extraction<'_, '_, '_> {
     }
 
     /// Finishes an actor by appending the buffered lines of its spaces.
-    fn write(&mut self, spaces: Vec<SpooledTempFile>) -> io::Result<()> {
+    fn write(&mut self, spaces: Vec<SealedFile>) -> io::Result<()> {
         for mut space in spaces {
             space.rewind()?;
-            if space.is_rolled() {
+            if space.is_on_disk() {
                 self.writer.write_all(&std::mem::take(&mut self.lines))?;
                 io::copy(&mut space, &mut self.writer)?;
             } else {

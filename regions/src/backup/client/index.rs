@@ -2,12 +2,12 @@
 //! that checks the file.
 
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
 use super::arguments::{PendingWork, RestoreArguments};
 use super::contents::BackupContents;
+use crate::backup::format::BackupFile;
 use crate::backup::format::reader::from_start;
 use crate::backup::protocol::{BackupItem, Part, SavedActor};
 use crate::os::wall_clock;
@@ -47,7 +47,7 @@ pub(super) struct ReminderFilter {
 impl FileIndex {
     /// Checks a whole file. `is_chosen` takes the name and the key of each actor.
     pub(super) fn of(
-        file: &File,
+        file: &BackupFile,
         reminders: &ReminderFilter,
         lists_keys: bool,
         mut is_chosen: impl FnMut(&str, &str) -> bool,

@@ -15,7 +15,6 @@ mod present;
 mod types;
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -28,6 +27,7 @@ use super::holders::Holders;
 use super::index::{FileIndex, ReminderFilter};
 use super::take;
 use super::transfer::{Transfer, Transferred};
+use crate::backup::format::BackupFile;
 use crate::backup::format::reader::open_for_passes;
 use crate::backup::format::writer::BackupWriter;
 use crate::backup::protocol::RestoreRules;
@@ -56,7 +56,7 @@ pub(crate) fn unchanged(why: String) -> String {
 pub(crate) async fn restore_file(
     holders: &Arc<Holders>,
     arguments: RestoreArguments,
-    file: File,
+    file: BackupFile,
     printer: &mut Printer<'_>,
 ) -> Result<(), String> {
     let plan = RestorePlan::new(holders, arguments, &file, printer)
@@ -94,7 +94,7 @@ impl RestorePlan {
         holders: &Arc<Holders>,
         hold: &mut CommandHold<'_>,
         printer: &mut Printer<'_>,
-    ) -> Result<Option<File>, String> {
+    ) -> Result<Option<BackupFile>, String> {
         printer.line(format_args!(
             "durable messages and reminders of {} wait until the restore ends",
             self.target_names()
@@ -115,8 +115,8 @@ impl RestorePlan {
     async fn write(
         &self,
         holders: &Arc<Holders>,
-        file: File,
-        undo: Option<File>,
+        file: BackupFile,
+        undo: Option<BackupFile>,
         printer: &mut Printer<'_>,
     ) -> Result<Transferred, String> {
         let chunks = self.index.chunks.iter();
@@ -177,7 +177,7 @@ impl RestorePlan {
         holders: &Arc<Holders>,
         path: &Path,
         printer: &mut Printer<'_>,
-    ) -> Result<File, String> {
+    ) -> Result<BackupFile, String> {
         let mut writer = BackupWriter::create(path, printer)?;
         let taken = take::take(holders, &self.scope, None, 0, &mut writer).await?;
         let amounts = taken.finish(writer)?;
@@ -196,7 +196,7 @@ impl RestorePlan {
     }
 
     /// Finds the actors of the undo file that the backup lacks.
-    fn surplus(&self, undo: &File) -> Result<FileIndex, String> {
+    fn surplus(&self, undo: &BackupFile) -> Result<FileIndex, String> {
         let sources: BTreeMap<_, _> = self
             .targets
             .iter()
@@ -207,7 +207,7 @@ impl RestorePlan {
         FileIndex::of(undo, &ReminderFilter::default(), false, is_surplus)
     }
 
-    fn transfer(&self, holders: &Arc<Holders>, file: File, deletes: bool) -> Transfer {
+    fn transfer(&self, holders: &Arc<Holders>, file: BackupFile, deletes: bool) -> Transfer {
         Transfer {
             holders: Arc::clone(holders),
             file: Mutex::new(file),

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tempfile::SpooledTempFile;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -19,6 +18,7 @@ use super::confined::check_is_within;
 use super::holders::{ClusterData, Failures, Holders};
 use super::moment::{self, PausePlan};
 use crate::Config;
+use crate::backup::format::SealedFile;
 use crate::backup::format::is_standard;
 use crate::backup::format::lines::{Counts, FileHeader, Line, VERSION, write_line};
 use crate::backup::format::reader::{BackupReader, ItemCheck, no_temporary, open_stream};
@@ -39,7 +39,7 @@ const SEGMENT_BYTES_MAX: usize = 4 << 20;
 
 /// A buffer with the lines of complete actors. If the holder changes in the middle of an actor, the
 /// buffer is discarded and read again, so the backup never gets half an actor.
-struct Segment(SpooledTempFile, ItemCheck);
+struct Segment(SealedFile, ItemCheck);
 
 /// The result of writing all actors of a backup, whose final lines are still to be written.
 pub(super) struct Taken {
@@ -327,10 +327,7 @@ impl PartReader {
 
 impl Segment {
     fn new() -> Self {
-        Self(
-            SpooledTempFile::new(SEGMENT_BYTES_MAX),
-            ItemCheck::default(),
-        )
+        Self(SealedFile::new(SEGMENT_BYTES_MAX), ItemCheck::default())
     }
 
     fn add(&mut self, part: &Part, kind: NameKind, items: Vec<BackupItem>) -> Result<(), String> {

@@ -2,7 +2,6 @@
 //! The file is sent in *chunks*, which are runs of consecutive actors, a few chunks at a time.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::ops::Range;
 use std::sync::Arc;
@@ -14,6 +13,7 @@ use tokio::time::{Instant, sleep_until};
 use super::PROGRESS_EVERY;
 use super::holders::{Failures, Holders};
 use super::index::{CHUNK_BYTES, Chunk, ReminderFilter};
+use crate::backup::format::BackupFile;
 use crate::backup::format::reader::{Lines, unread};
 use crate::backup::protocol::{
     BackupError, BackupItem, BackupRequest, ItemWrite, RestoreRules, WriteReport,
@@ -26,7 +26,7 @@ const JOBS_MAX: usize = 16;
 
 pub(super) struct Transfer {
     pub(super) holders: Arc<Holders>,
-    pub(super) file: Mutex<File>,
+    pub(super) file: Mutex<BackupFile>,
     pub(super) rules: RestoreRules,
     pub(super) reminders: ReminderFilter,
     /// Maps the old name to the new name for each renamed receiver of durable messages.
@@ -149,8 +149,9 @@ impl ChunkJob {
     /// off within an actor's entries, so anything that is left begins with an entry.
     fn read(&mut self, rest: &mut Range<u64>) -> Result<Vec<BackupItem>, String> {
         let transfer = &*self.transfer;
-        let mut file = transfer.file.lock();
-        file.seek(SeekFrom::Start(rest.start))
+        let file = transfer.file.lock();
+        (&*file)
+            .seek(SeekFrom::Start(rest.start))
             .map_err(|it| unread(&it))?;
         let (mut lines, mut items) = (Lines::new((&*file).take(rest.end - rest.start)), Vec::new());
         while let Some(item) = lines.next_item()? {

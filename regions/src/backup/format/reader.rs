@@ -11,10 +11,11 @@ use bytes::Bytes;
 use quorate::host::EntryReader;
 use ring::digest::{Context, SHA256};
 
-use super::is_standard;
+use super::backup_file::BLOCK_BYTES;
 use super::lines::{
     CONFINED_VERSION, Counts, FileHeader, LINE_BYTES_MAX, Line, MAGIC, VERSION, checksum_line,
 };
+use super::{BackupFile, SealedFile, is_standard};
 use crate::backup::protocol::{BackupItem, NameKind, Part};
 use crate::lease::STATE_BYTES_MAX;
 use crate::persistence::stored;
@@ -293,18 +294,19 @@ pub(crate) fn open_stream(path: &Path) -> Result<Box<dyn Read>, String> {
 /// Opens a backup so that it can be read several times. A pipe is copied to an unnamed temporary
 /// file. The data is checked while it is copied, so that endless input which is not a backup cannot
 /// fill the disk.
-pub(crate) fn open_for_passes(path: &Path) -> Result<File, String> {
+pub(crate) fn open_for_passes(path: &Path) -> Result<BackupFile, String> {
     if !is_standard(path) && path.is_file() {
-        return open_file(path);
+        return open_file(path).map(BackupFile::new);
     }
-    let copy = tempfile::tempfile().map_err(|it| no_temporary(&it).to_string())?;
-    let mut reader = BackupReader::new(Copying(open_stream(path)?, &copy))?;
+    let mut copy = SealedFile::new(BLOCK_BYTES);
+    let mut reader = BackupReader::new(Copying(open_stream(path)?, &mut copy))?;
     while reader.next()?.is_some() {}
-    Ok(copy)
+    drop(reader);
+    Ok(BackupFile::new(copy))
 }
 
 /// Begins a pass over a file.
-pub(crate) fn from_start(mut file: &File) -> Result<BackupReader<&File>, String> {
+pub(crate) fn from_start(mut file: &BackupFile) -> Result<BackupReader<&BackupFile>, String> {
     file.rewind().map_err(|it| unread(&it))?;
     BackupReader::new(file)
 }
@@ -324,12 +326,12 @@ fn open_file(path: &Path) -> Result<File, String> {
 }
 
 /// Writes all that is read to a file.
-struct Copying<'a>(Box<dyn Read>, &'a File);
+struct Copying<'a>(Box<dyn Read>, &'a mut SealedFile);
 
 impl Read for Copying<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.0.read(buffer)?;
-        io::Write::write_all(&mut self.1, &buffer[..count]).map_err(|it| no_temporary(&it))?;
+        io::Write::write_all(self.1, &buffer[..count]).map_err(|it| no_temporary(&it))?;
         Ok(count)
     }
 }

@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use ring::digest::{Context, SHA256};
 use tempfile::NamedTempFile;
 
-use super::is_standard;
+use super::backup_file::BLOCK_BYTES;
 use super::lines::{MAGIC, checksum_line};
+use super::{BackupFile, SealedFile, is_standard};
 use crate::terminal::Printer;
 
 /// The destination of a backup's lines. It hashes them, and `finish` appends the checksum.
@@ -22,6 +23,7 @@ pub(crate) struct BackupWriter<'a, 'b> {
 enum Target {
     Standard,
     Pipe(File),
+    Temporary(Box<SealedFile>),
     /// A file with mode 0600, which is deleted when it is dropped.
     File {
         partial: NamedTempFile,
@@ -63,7 +65,7 @@ impl<'a, 'b> BackupWriter<'a, 'b> {
             Some(path) => Self::create(path, printer),
             None => Self::new(
                 &std::env::temp_dir(),
-                tempfile::tempfile().map(Target::Pipe),
+                Ok(Target::Temporary(Box::new(SealedFile::new(BLOCK_BYTES)))),
                 printer,
             ),
         }
@@ -85,19 +87,28 @@ impl<'a, 'b> BackupWriter<'a, 'b> {
     }
 
     /// Adds the checksum. Returns the file, which its readers must rewind.
-    pub(crate) fn finish_for_passes(self) -> io::Result<File> {
+    pub(crate) fn finish_for_passes(mut self) -> io::Result<BackupFile> {
         let file = match &self.target {
-            Target::Standard => Err(io::ErrorKind::NotSeekable.into()),
-            Target::Pipe(file) => file.try_clone(),
-            Target::File { partial, .. } => partial.as_file().try_clone(),
-        }?;
-        self.finish().map(|_| file)
+            Target::File { partial, .. } => partial.as_file().try_clone()?,
+            Target::Standard | Target::Pipe(_) | Target::Temporary(_) => {
+                self.add_checksum()?;
+                return match self.target {
+                    Target::Temporary(file) => Ok(BackupFile::new(*file)),
+                    _ => Err(io::ErrorKind::NotSeekable.into()),
+                };
+            }
+        };
+        self.finish().map(|_| BackupFile::new(file))
+    }
+
+    fn add_checksum(&mut self) -> io::Result<()> {
+        let line = checksum_line(self.digest.clone());
+        self.write_all((line + "\n").as_bytes())
     }
 
     /// Adds the checksum. Returns the size of the backup.
     pub(crate) fn finish(mut self) -> io::Result<u64> {
-        let line = checksum_line(self.digest.clone());
-        self.write_all((line + "\n").as_bytes())?;
+        self.add_checksum()?;
         if let Target::File {
             partial,
             path,
@@ -123,6 +134,7 @@ impl Write for BackupWriter<'_, '_> {
         match &mut self.target {
             Target::Standard => self.printer.data(bytes),
             Target::Pipe(pipe) => pipe.write_all(bytes),
+            Target::Temporary(file) => file.write_all(bytes),
             Target::File { partial, .. } => partial.write_all(bytes),
         }?;
         self.digest.update(bytes);

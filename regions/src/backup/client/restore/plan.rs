@@ -4,7 +4,6 @@
 //! node that keeps its data but runs none of its actors.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
 
 use super::present;
 use super::types::TypeCheck;
@@ -14,6 +13,7 @@ use crate::backup::client::holders::{ClusterData, Holders};
 use crate::backup::client::index::{FileIndex, ReminderFilter};
 use crate::backup::client::selection::receiver_name;
 use crate::backup::client::take;
+use crate::backup::format::BackupFile;
 use crate::backup::format::is_standard;
 use crate::backup::format::lines::FileHeader;
 use crate::backup::format::reader::from_start;
@@ -48,7 +48,7 @@ impl RestorePlan {
     pub(super) async fn new(
         holders: &Holders,
         arguments: RestoreArguments,
-        file: &File,
+        file: &BackupFile,
         printer: &mut Printer<'_>,
     ) -> Result<Self, String> {
         if let Some(undo) = arguments

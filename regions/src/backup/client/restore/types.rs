@@ -4,13 +4,13 @@
 //! values of that type, and no further value is sent. Otherwise the rest are sent in batches.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
 
 use quorate::durable::StoredState;
 use quorate::host::EntryContent;
 
 use super::plan::RestorePlan;
 use crate::backup::client::holders::{ClusterData, Holders};
+use crate::backup::format::BackupFile;
 use crate::backup::format::reader::from_start;
 use crate::backup::protocol::{BackupItem, BackupRequest, Part, TypeReport, ValueKind};
 use crate::lease::State;
@@ -56,7 +56,7 @@ impl<'a> TypeCheck<'a> {
 
     pub(super) async fn run(
         mut self,
-        file: &File,
+        file: &BackupFile,
         plan: &RestorePlan,
         printer: &mut Printer<'_>,
     ) -> Result<(), String> {
