@@ -25,6 +25,8 @@ pub(crate) struct JsonStatus {
     pub(crate) records: Option<bool>,
     pub(crate) survive: Option<String>,
     pub(crate) survives: Option<String>,
+    #[serde(default)]
+    pub(crate) databases: Vec<String>,
     pub(crate) problems: Vec<String>,
     pub(crate) regions: Vec<JsonRegion>,
     pub(crate) members: Vec<JsonMember>,
@@ -208,6 +210,7 @@ impl From<&Status> for JsonStatus {
             format: status.format.map(FormatVersion::number),
             records: None,
             survive: status.survive.map(SurvivalGoal::as_str).map(str::to_owned),
+            databases: status.databases.clone(),
             survives: status
                 .survives()
                 .map(SurvivalGoal::as_str)

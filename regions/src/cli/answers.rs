@@ -25,6 +25,11 @@ pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
         printer.line(format_args!(
             "Singletons and shards that do not run at the moment: {away}. Ask again shortly."
         ));
+    } else if status.problems.is_empty() && !status.databases.is_empty() {
+        printer.good(format_args!(
+            "All is well. Which losses the records survive depends on these databases: {}.",
+            status.databases.join(", ")
+        ));
     } else if status.problems.is_empty() {
         printer.good(match status.survives.as_deref() {
             Some("region") => "All is well. The cluster survives the loss of any one region.",

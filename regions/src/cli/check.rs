@@ -31,6 +31,9 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
     for goal in [SurvivalGoal::Region, SurvivalGoal::Node] {
         let loss = goal.as_str();
         match config.obstacle_to(goal) {
+            None if !config.databases().is_empty() => printer.line(format_args!(
+                "Survives the loss of any one {loss} only if its databases do, which is not checked."
+            )),
             None => printer.good(format_args!("Survives the loss of any one {loss}.")),
             Some((why, instead)) => printer.line(format_args!(
                 "Does not survive the loss of any one {loss}: {why}. It would with {instead}."

@@ -79,6 +79,7 @@ mod tests {
             format: None,
             unapplied: 0,
             survive: None,
+            databases: Vec::new(),
             other_settings: Vec::new(),
             regions: vec![RegionStatus {
                 region: region.clone(),

@@ -64,8 +64,12 @@ impl Status {
     }
 
     /// Returns the greatest loss that the cluster survives now; `None` when it may not survive any.
-    /// A loss counts as survived only if another node can run each name that this node has.
+    /// A loss counts as survived only if another node can run each name that this node has, and
+    /// none has its records in one of the [`databases`](Self::databases).
     pub fn survives(&self) -> Option<SurvivalGoal> {
+        if !self.databases.is_empty() {
+            return None;
+        }
         let goals = [SurvivalGoal::Region, SurvivalGoal::Node];
         goals
             .into_iter()
@@ -217,6 +221,7 @@ mod tests {
             format: None,
             unapplied: 0,
             survive: Some(survive),
+            databases: Vec::new(),
             regions: regions
                 .iter()
                 .map(|region| RegionStatus {

@@ -31,6 +31,9 @@ pub struct Status {
     pub format: Option<FormatVersion>,
     /// The loss that the cluster must survive, according to this node's configuration file.
     pub survive: Option<SurvivalGoal>,
+    /// The databases that have records of this node's names. Quorate does not know which losses
+    /// they survive.
+    pub databases: Vec<String>,
     /// All regions of the cluster.
     pub regions: Vec<RegionStatus>,
     /// The live members of all regions from which this node has a recent answer.

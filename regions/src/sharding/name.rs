@@ -227,6 +227,16 @@ impl HostedName {
         problems
     }
 
+    /// Returns the databases that the markers name.
+    pub(super) fn databases(&self) -> BTreeSet<StoreName> {
+        let mut stores = BTreeSet::new();
+        for marker in self.markers() {
+            stores.extend(marker.stores().cloned());
+        }
+        stores.remove(&StoreName::Regions);
+        stores
+    }
+
     /// Returns the marker of a shard in this node's replica, which may lag behind.
     fn marker(&self, shard: &ResourceId) -> Option<Marker> {
         let replica = self.node.upgrade()?.replica.borrow().clone()?;

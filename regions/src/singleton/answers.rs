@@ -160,6 +160,7 @@ impl<'a> Answers<'a> {
             unapplied: 0,
             format: None,
             survive: None,
+            databases: Vec::new(),
             regions: regions.collect(),
             members,
             other_settings: [other_settings(&notes), other_rules(&notes)].concat(),

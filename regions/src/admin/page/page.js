@@ -73,7 +73,8 @@ function showState() {
     return show("state", el("div", { class: "warn" }, el("strong", null, "Starting or moving"), el("p", null, text)));
   }
   if (!count) {
-    const text = status.survives ? `The cluster survives the loss of any one ${status.survives}.` : "The cluster may not survive the loss of a node.";
+    let text = status.survives ? `The cluster survives the loss of any one ${status.survives}.` : "The cluster may not survive the loss of a node.";
+    if (status.databases?.length) text = `Which losses the records survive depends on these databases: ${status.databases.join(", ")}.`;
     return show("state", el("div", { class: "good" }, el("strong", null, "Healthy"), el("p", null, text)));
   }
   const list = status.problems.map((problem) => el("li", null, problem));

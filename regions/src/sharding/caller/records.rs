@@ -58,6 +58,11 @@ impl NamedRecords {
         self.name.review()
     }
 
+    /// Returns the databases that have records of the name, as far as this node knows.
+    pub(crate) fn databases(&self) -> BTreeSet<StoreName> {
+        self.name.databases()
+    }
+
     /// Returns the newest confirmed record of a key.
     pub(crate) async fn record(&self, key: &str) -> Result<Option<Record>, ReadError> {
         if key.len() > KEY_BYTES_MAX {

@@ -2,6 +2,7 @@
 //! discovery, certificates and late timers. Also tells the program whether this node is ready, and
 //! which nodes it sees.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -109,7 +110,10 @@ impl Inspection {
         let absent = absent_revocations(&self.node.access.revocations().table, &live.collect());
         status.other_settings.extend(absent);
         (status.other_settings).extend(self.node.journal.iter().flat_map(|it| it.problems()));
+        let databases = self.node.names.iter().flat_map(NamedRecords::databases);
+        let databases: BTreeSet<_> = databases.map(|it| it.to_string()).collect();
         Status {
+            databases: databases.into_iter().collect(),
             role,
             unapplied: replica.as_ref().map_or(0, Replica::unapplied),
             format: replica.as_ref().map(Replica::format_version),

@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 static COUNTER: Name<Counter> = Name::new("counter");
-const FIELDS: [&str; 30] = [
+const FIELDS: [&str; 31] = [
     "archive_age_ms",
     "address",
     "answers",
@@ -41,6 +41,7 @@ const FIELDS: [&str; 30] = [
     "singletons",
     "survive",
     "survives",
+    "databases",
     "voters",
     "weight",
 ];
