@@ -4,8 +4,8 @@
 //! if its data may be stored only in certain regions.
 //!
 //! If any place is confined to regions other than this node's, the log shows keys only for names
-//! that the node knows, and whose data its region may store. The keys of an unknown name are hidden
-//! too, because that name may be a misspelling of the confined one.
+//! that the node knows, and all of whose places its region may store. The keys of an unknown name
+//! are hidden too, because that name may be a misspelling of the confined one.
 
 use std::collections::BTreeSet;
 

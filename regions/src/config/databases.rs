@@ -56,6 +56,7 @@ pub(crate) struct DatabaseSection {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ConfinedPlace {
+    pub(crate) name: ResourceName,
     pub(crate) place: PlaceName,
     pub(crate) confinement: Confinement,
 }

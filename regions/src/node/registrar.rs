@@ -129,16 +129,17 @@ impl<'a> Registrar<'a> {
         })
     }
 
-    /// Lets operators call a name. Also allows the audit log to record the name's keys, unless the
-    /// name's data is confined to other regions than this node's (J4).
+    /// Lets operators call a name. Also allows the audit log to record the name's keys, unless any
+    /// place of the name is confined to other regions than this node's (J4). A command may ask each
+    /// place for a key, and an operator may type the wrong place.
     #[cfg_attr(not(feature = "admin"), expect(unused_variables))]
     fn tell_operators(&mut self, placed: &PlacedName, has_keys: bool) {
         #[cfg(feature = "admin")]
         self.callable.add(placed, has_keys);
-        let name = format!("{}/{}", placed.scope, placed.label);
-        let confined = self.config.confined().get(&name);
-        if confined.is_none_or(|it| it.confinement.allows(self.config.node.region.as_str())) {
-            self.audited.allow(&name);
+        let region = self.config.node.region.as_str();
+        let mut confined = self.config.confined().values();
+        if !confined.any(|it| it.name.as_str() == placed.name && !it.confinement.allows(region)) {
+            (self.audited).allow(&format!("{}/{}", placed.scope, placed.label));
         }
     }
 

@@ -116,7 +116,11 @@ impl DatabaseCheck {
                     format!("{}/{name}@{place}", Scope::Global)
                 };
                 let (place, confinement) = (place.clone(), confinement.clone());
-                let confined = ConfinedPlace { place, confinement };
+                let confined = ConfinedPlace {
+                    name: name.clone(),
+                    place,
+                    confinement,
+                };
                 self.check_place(&field, &confined, regions);
                 self.settings.confined.insert(full_name, confined);
             }
@@ -162,7 +166,9 @@ impl DatabaseCheck {
     }
 
     fn check_place(&self, field: &Field, new: &ConfinedPlace, regions: &[RegionName]) {
-        let ConfinedPlace { place, confinement } = new;
+        let ConfinedPlace {
+            place, confinement, ..
+        } = new;
         if let Some(region) = regions.iter().find(|it| !confinement.allows(it.as_str())) {
             field.report(conflict(
                 format!("the place {place} runs in {region}, and these databases are confined to {confinement}"),

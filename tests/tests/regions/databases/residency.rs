@@ -101,6 +101,7 @@ async fn american_traces(
             assert_refused(us, &format!("state {mistyped} key-zebra-0"), "no such name").await;
         }
         quorate(us, "state patients@us key-other-0").await?;
+        assert_refused(us, "state patients@us key-zebra-0", "key-zebra-0").await;
         let status = status_with(us, "until").await;
         cluster.restart("eu-a").await?;
         sleep(20 * SECOND).await;
@@ -137,7 +138,7 @@ fn no_planted_word_leaves_a_confined_place() {
             let leak = text.split(['\n', '\0']).find(|it| it.contains(WORD));
             assert_eq!(leak, None, "in the {source}");
             assert!(!text.is_empty(), "the {source} is empty");
-            assert!(source != "log" || text.contains("key-other-0"));
+            assert!(source != "log" || text.contains("(confined)"));
         }
         Ok(())
     });
