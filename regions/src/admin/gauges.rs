@@ -63,7 +63,11 @@ pub(crate) async fn update(node: AdminNode) {
         "The age of the newest moment that the archive can restore."
     );
     loop {
-        if let Some(journal) = node.parts().ok().and_then(|it| it.backups.journal.as_ref()) {
+        if let Some(journal) = node
+            .parts()
+            .ok()
+            .and_then(|it| it.backups.archive_journal().ok())
+        {
             gauge!(ARCHIVE_AGE).set(journal.alert_age());
         }
         if let Some(replica) = node.replica() {

@@ -17,6 +17,7 @@ use crate::access::{Principal, Right, WatchedAccess};
 use crate::backup::node::NodeBackups;
 use crate::formation::RegionChange;
 use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId};
+use crate::journal::NodeJournal;
 use crate::replica::Replica;
 use crate::report::{
     HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop, without_users_text,
@@ -172,8 +173,8 @@ impl AdminNode {
         }
         let mut answer = JsonStatus::from(&*status);
         answer.records = Some(self.parts()?.keeps_records);
-        let journal = self.parts()?.backups.journal.as_ref();
-        answer.archive_age_ms = journal.and_then(|it| it.age()).map(ms);
+        let journal = self.parts()?.backups.archive_journal().ok();
+        answer.archive_age_ms = journal.and_then(NodeJournal::age).map(ms);
         let ages = journal.iter().flat_map(|it| it.place_ages());
         answer.place_archive_ages_ms = ages.map(|(place, age)| (place, age.map(ms))).collect();
         let may_import = status.config > ConfigVersion::FIRST || status.regions.len() > 1;

@@ -26,6 +26,7 @@ use crate::backup::client::PROGRESS_EVERY;
 use crate::backup::client::arguments::Selection;
 use crate::backup::client::confined::check_is_within;
 use crate::backup::client::past_time::MomentArguments;
+use crate::backup::client::take::Taken;
 use crate::backup::format::lines::{Counts, Line, write_line};
 use crate::backup::format::reader::no_temporary;
 use crate::backup::format::writer::BackupWriter;
@@ -199,6 +200,29 @@ pub(crate) async fn backup_of(
     }
 }
 
+/// Writes the header and the actors of a moment of a temporary archive (B4).
+pub(super) async fn write_moment(
+    store: &Arc<ArchiveStore>,
+    catalog: &Catalog,
+    moment: &ChosenMoment,
+    writer: &mut BackupWriter<'_, '_>,
+) -> Result<Taken, ArchiveError> {
+    write_line(writer, &moment.header).map_err(unwritten)?;
+    let extraction = Extraction {
+        store,
+        catalog,
+        moment,
+        erasures: &Erasures::load(store).await?,
+        all_erasures: &[],
+        work: &mut OpenWork::new(None)?,
+        writer,
+        lines: Vec::new(),
+        counts: Counts::default(),
+        shown: Instant::now(),
+    };
+    extraction.run().await
+}
+
 /// Writes the actors of one archive, and adds them to `counts`.
 async fn add_source(
     MomentSource {
@@ -226,12 +250,12 @@ async fn add_source(
         counts,
         shown: Instant::now(),
     };
-    extraction.run().await
+    Ok(extraction.run().await?.counts)
 }
 
 impl Extraction<'_, '_, '_> {
-    async fn run(mut self) -> Result<Counts, ArchiveError> {
-        let jobs = &self.moment.jobs;
+    async fn run(mut self) -> Result<Taken, ArchiveError> {
+        let (jobs, mut missing) = (&self.moment.jobs, self.moment.header.keys.clone());
         for jobs in jobs.chunk_by(|a, b| a.0.name == b.0.name) {
             if self.moment.header.keys.is_empty() {
                 let parts: Vec<_> = jobs.iter().map(|(part, _)| part).collect();
@@ -240,13 +264,18 @@ impl Extraction<'_, '_, '_> {
             }
             for (part, keys) in jobs {
                 for key in keys {
+                    let before = self.counts.actors;
                     self.add_range(&[part], ItemRange::of_actor(part, key))
                         .await?;
+                    if self.counts.actors > before {
+                        missing.remove(key);
+                    }
                 }
             }
         }
         self.writer.write_all(&self.lines).map_err(unwritten)?;
-        Ok(self.counts)
+        let counts = self.counts;
+        Ok(Taken { counts, missing })
     }
 
     /// Adds the actors within a range, which covers these parts.
@@ -415,7 +444,7 @@ impl Extraction<'_, '_, '_> {
         if self.shown.elapsed() >= PROGRESS_EVERY {
             let Counts { actors, entries } = self.counts;
             (self.writer.printer).progress(format_args!(
-                "read {actors} actors and {entries} entries of the archive"
+                "read {actors} actors and {entries} entries of that moment"
             ));
             self.shown = Instant::now();
         }

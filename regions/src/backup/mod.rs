@@ -1,4 +1,4 @@
-//! Backups and restores (feature `admin`). The rules B1 to B16 are in `docs/internals/backup.md`.
+//! Backups and restores (feature `admin`). The rules B1 to B17 are in `docs/internals/backup.md`.
 //!
 //! - `format`: the file, which each later release must read.
 //! - `protocol`: the requests of a command to a node, and their answers.

@@ -74,6 +74,14 @@ pub(crate) enum BackupRequest {
     /// The answer to the enclosed, encoded request. This wrapper says where the command runs, which
     /// the node must know if the request reads or writes a confined place (J5).
     From(CommandOrigin, Vec<u8>),
+    /// As `Journal`, for a backup. A node without an archive then takes notes until `End` (B4).
+    BackupJournal(JournalRequest),
+    /// As `Base`, for a backup. With `is_one_key`, the base ends after the key of the position.
+    BackupBase {
+        part: Part,
+        position: BasePosition,
+        is_one_key: bool,
+    },
 }
 
 /// The region in a command's configuration file, and whether the operator lets the command read
@@ -170,7 +178,7 @@ pub(crate) struct ServedName {
     pub(crate) held: BTreeSet<usize>,
 }
 
-/// The steps of a pause, which brings all actors to rest for an exact backup (B4).
+/// The steps of a pause, which brings all actors to rest beside the previous release (B17).
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) enum PauseStep {
     /// Keeps new work from starting, and waits for the running handlers.
@@ -266,8 +274,10 @@ impl BackupRequest {
     /// Returns whether the answer to this request contains saved data of this name.
     pub(crate) fn reads(&self, name: &String) -> bool {
         match self {
-            Self::Read(part, _) | Self::Base(part, _) => part.name == *name,
-            Self::Journal(request) => request.names.contains(name),
+            Self::Read(part, _) | Self::Base(part, _) | Self::BackupBase { part, .. } => {
+                part.name == *name
+            }
+            Self::Journal(request) | Self::BackupJournal(request) => request.names.contains(name),
             _ => false,
         }
     }
@@ -279,6 +289,18 @@ impl BackupRequest {
         let (right, action) = match self {
             Self::Read(part, page) => {
                 let key = page.is_one_key.then_some(page.key.as_str());
+                (
+                    Right::Read,
+                    AuditedAction::new("backup", &part.name).key(key),
+                )
+            }
+            Self::BackupJournal(_) => (Right::Read, AuditedAction::new("backup", "")),
+            Self::BackupBase {
+                part,
+                position,
+                is_one_key,
+            } => {
+                let key = is_one_key.then_some(position.key.as_str());
                 (
                     Right::Read,
                     AuditedAction::new("backup", &part.name).key(key),

@@ -10,12 +10,14 @@ use super::Exit;
 use super::archive::{self, ArchiveCommand};
 use super::cluster::connect;
 use crate::Config;
-use crate::archive::extract;
+use crate::archive::{extract, run};
 use crate::backup::client::arguments::{BackupArguments, RestoreArguments, Selection};
 use crate::backup::client::confined::check_is_within;
 use crate::backup::client::holders::Holders;
-use crate::backup::client::{contents, export, restore, take};
+use crate::backup::client::plan::BackupPlan;
+use crate::backup::client::{contents, export, restore};
 use crate::backup::format::is_standard;
+use crate::backup::format::writer::BackupWriter;
 use crate::config::ConfigError;
 use crate::terminal::Printer;
 
@@ -86,7 +88,7 @@ async fn outcome(
                 printer,
             )
             .await?;
-            let taken = take::backup(&holders, &arguments, printer).await;
+            let taken = backup(&holders, &arguments, printer).await;
             holders.end(taken.clone().unwrap_or_default()).await;
             taken
                 .map(drop)
@@ -106,6 +108,24 @@ async fn outcome(
             restored
         }
     })
+}
+
+/// Takes a backup. Returns the names that it has with all their keys.
+async fn backup(
+    holders: &Arc<Holders>,
+    arguments: &BackupArguments,
+    printer: &mut Printer<'_>,
+) -> Result<BTreeSet<String>, String> {
+    let mut writer = BackupWriter::open(&arguments.file, printer)?;
+    let plan = BackupPlan::new(holders, arguments).await?;
+    let taken = match plan.take_snapshots(&mut writer).await? {
+        Some(taken) => taken,
+        None => run::take_moment(&plan, &mut writer).await?,
+    };
+    let summary = BackupPlan::finish(taken, writer)?;
+    let names = plan.report(printer);
+    printer.good(format_args!("the backup is complete: {summary}"));
+    Ok(names)
 }
 
 async fn restore_moment(

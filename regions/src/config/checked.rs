@@ -130,6 +130,17 @@ impl AdminConfig {
     }
 }
 
+#[cfg(feature = "cli")]
+impl ArchiveConfig {
+    /// Returns the default settings for a folder, without a key file.
+    pub(crate) fn of_folder(path: &std::path::Path) -> Self {
+        let mut keys = super::schema::ArchiveKeys::of(&Section::empty());
+        keys.url.default = Some(path.display().to_string());
+        keys.key_file.default = Some(std::path::PathBuf::new());
+        keys.read().expect(DEFAULTS)
+    }
+}
+
 impl ClusterConfig {
     /// Returns the version of the cluster's first configuration.
     pub fn first_version(&self) -> ConfigVersion {

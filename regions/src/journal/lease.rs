@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use quorate::host::Mutex;
 
@@ -18,7 +19,12 @@ pub(crate) struct LeaseJournal {
     pub(super) node: Arc<NodeJournal>,
     pub(super) lease: LeaseId,
     pub(super) saves: Mutex<OpenSaves>,
+    /// The number of [`MissedSave`]s.
+    pub(super) missed: AtomicUsize,
 }
+
+/// A save that has begun while the node took no notes. No copy begins before it has ended.
+pub(crate) struct MissedSave<'a>(&'a LeaseJournal);
 
 /// The saves that are under way. A save is removed when a later record of its key is noted.
 #[derive(Default)]
@@ -44,6 +50,12 @@ impl LeaseJournal {
         (self.node).change(|log, _| log.set_predecessor(&self.lease, predecessor));
     }
 
+    /// Returns `Some` if a save that begins now need not be noted, which spares it that work.
+    pub(crate) fn miss_save(&self) -> Option<MissedSave<'_>> {
+        self.missed.fetch_add(1, Ordering::SeqCst);
+        Some(MissedSave(self)).filter(|_| !self.node.is_on())
+    }
+
     /// Begins a save; `None` deletes the key. Saves of one key must begin in their order.
     pub(crate) fn begin_save(
         self: &Arc<Self>,
@@ -64,7 +76,8 @@ impl LeaseJournal {
     /// Notes a loaded record. That record is at least as new as every save of the key that has
     /// begun, so those saves will not be noted any more.
     pub(crate) fn note_load(&self, key: &str, record: Option<&Record>) {
-        if !Mutation::NotesNoLoads.is_planted() {
+        let is_needed = key.is_empty() || self.node.is_on();
+        if is_needed && !Mutation::NotesNoLoads.is_planted() {
             let mut saves = self.saves.lock();
             saves.end_up_to(key, u64::MAX);
             let record = record.cloned().unwrap_or_default();
@@ -85,13 +98,18 @@ impl LeaseJournal {
     /// Notes that the data changes in a way that the journal cannot describe (H5).
     pub(crate) fn interrupt(&self) {
         if !Mutation::HidesRestore.is_planted() {
-            (self.node).change(|log, tick| log.interrupt(tick, &self.lease));
+            (self.node).change(|log, tick| tick.map(|it| log.interrupt(it, &self.lease)));
         }
     }
 
     /// Returns the present tick, if the journal has all changes of the data in that tick.
     pub(crate) fn whole_tick(&self) -> Option<Tick> {
-        (self.node).change(|log, tick| log.is_whole(tick, &self.lease).then_some(tick))
+        (self.node).change(|log, tick| tick.filter(|it| log.is_whole(*it, &self.lease)))
+    }
+
+    /// Returns whether a save is under way that the journal will not get.
+    pub(crate) fn misses_a_save(&self) -> bool {
+        self.missed.load(Ordering::SeqCst) > 0
     }
 
     /// Stops taking notes. The lease must have ended, so that no actor can learn of a save that the
@@ -110,11 +128,14 @@ impl LeaseJournal {
         if key.is_empty() {
             saves.single = Some(record.clone());
         }
+        if !self.node.is_on() {
+            return;
+        }
         let id = ItemId::of_actor(&self.lease.0, key);
         let mut items = id.split(&mut record);
         items.retain(|it| it.0.is_effect || !Mutation::NotesNoRows.is_planted());
         items.push((id, value(record)));
-        (self.node).change(|log, tick| log.note(tick, &self.lease, items));
+        (self.node).change(|log, tick| tick.map(|it| log.note(it, &self.lease, items)));
     }
 }
 
@@ -137,6 +158,12 @@ impl UnnotedSave {
             self.journal
                 .note(&mut saves, &self.id.0, record, ItemValue::Saved);
         }
+    }
+}
+
+impl Drop for MissedSave<'_> {
+    fn drop(&mut self) {
+        self.0.missed.fetch_sub(1, Ordering::SeqCst);
     }
 }
 

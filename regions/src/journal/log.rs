@@ -82,6 +82,22 @@ impl JournalLog {
         self.leases.insert(lease, cover);
     }
 
+    /// Drops all notes, and begins again after this tick.
+    pub(super) fn clear(&mut self, tick: Tick) {
+        (self.ticks, self.bytes, self.kept_from) = (BTreeMap::new(), 0, tick + 1);
+    }
+
+    /// Notes that no earlier tick has all its notes. Returns the first tick that will have them.
+    pub(super) fn resume(&mut self, tick: Tick) -> Tick {
+        self.kept_from = self.kept_from.max(tick);
+        self.kept_from
+    }
+
+    /// Drops the facts of a lease of which no reader will ask.
+    pub(super) fn forget(&mut self, lease: &LeaseId) {
+        self.leases.remove(lease);
+    }
+
     pub(super) fn set_predecessor(&mut self, lease: &LeaseId, predecessor: Predecessor) {
         if let Some(cover) = self.leases.get_mut(lease) {
             cover.predecessor = predecessor;

@@ -1,5 +1,5 @@
-//! The newest saves of a node, which it keeps in memory for `quorate archive run`. The rules H1 to
-//! H9 are in `docs/internals/archive.md`.
+//! The newest saves of a node, which it keeps in memory for `quorate archive run` and for backups.
+//! The rules H1 to H9 are in `docs/internals/archive.md`.
 //!
 //! A *tick* is a logical time, usually a whole second. A *note* is one version of a record, row or
 //! effect, with the tick at which its save was confirmed. A *part* is a shard or a singleton, and a

@@ -1,13 +1,15 @@
 //! [`NodeJournal`]: the journal of a node. It stamps recent saves with the current *tick*, a
-//! logical time, and serves them to its *followers*, the runs of `quorate archive run`.
+//! logical time, and serves them to its *followers*, the runs of `quorate archive run` and of
+//! `quorate backup`. Without an archive, it takes notes only while a backup follows it (B4).
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::host::{Mutex, SharedTick};
+use quorate::host::{Mutex, SharedTick, erased};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::age::{ArchiveAges, ArchiveReport};
 use super::lease::LeaseJournal;
@@ -30,9 +32,18 @@ const FOLLOWS_FOR: Duration = Duration::from_secs(5);
 const STOP_WAIT: Duration = Duration::from_secs(4);
 /// The most followers that a node waits for.
 const FOLLOWERS_MAX: usize = 16;
+/// The time without a request after which a backup counts as dead.
+const BACKUP_SILENCE: Duration = Duration::from_secs(30);
+/// The size of a journal that only backups use, in MiB.
+const BACKUP_MIB: u16 = 64;
 
-/// The journal of a node whose configuration has an archive.
+/// The journal of a node.
 pub(crate) struct NodeJournal {
+    pub(crate) has_archive: bool,
+    /// Whether saves are noted. It changes only under the lock of `log`.
+    is_on: AtomicBool,
+    /// The time of the last request of each backup that has not ended.
+    backups: Mutex<BTreeMap<u64, Instant>>,
     tick: SharedTick,
     clock: ClusterTime,
     log: Mutex<JournalLog>,
@@ -44,23 +55,64 @@ pub(crate) struct NodeJournal {
 }
 
 impl NodeJournal {
-    /// Returns `None` if the configuration has no archive.
-    pub(crate) fn new(config: &Config, tick: SharedTick, clock: ClusterTime) -> Option<Arc<Self>> {
-        let mib = config.archives().map(|it| it.1.journal_mib).max()?;
+    pub(crate) fn new(config: &Config, tick: SharedTick, clock: ClusterTime) -> Arc<Self> {
+        let mib = config.archives().map(|it| it.1.journal_mib).max();
         let urls = config
             .archives()
             .map(|(place, it)| (place.map(ToString::to_string), &*it.url));
-        // The first use of the clock begins to ask the voters.
-        clock.passed();
-        Some(Arc::new(Self {
+        if mib.is_some() {
+            // The first use of the clock begins to ask the voters.
+            clock.passed();
+        }
+        Arc::new(Self {
+            has_archive: mib.is_some(),
+            is_on: AtomicBool::new(mib.is_some()),
+            backups: Mutex::default(),
             tick,
             clock,
-            log: Mutex::new(JournalLog::new(usize::from(mib) << 20)),
+            log: Mutex::new(JournalLog::new(
+                usize::from(mib.unwrap_or(BACKUP_MIB)) << 20,
+            )),
             cells: Mutex::default(),
             followers: watch::Sender::default(),
             ages: Mutex::new(ArchiveAges::new(urls)),
             started: Instant::now(),
-        }))
+        })
+    }
+
+    /// Takes notes from now on, until this backup ends or falls silent.
+    pub(crate) async fn serve_backup(self: &Arc<Self>, run: u64) {
+        // The ticks need the cluster's time.
+        self.clock.now().await;
+        let (mut backups, second) = (self.backups.lock(), self.next_second());
+        if backups.insert(run, Instant::now()).is_none() {
+            tokio::spawn(erased(end_when_silent(Arc::downgrade(self), run)));
+        }
+        let mut log = self.log.lock();
+        if !self.is_on.swap(true, Ordering::SeqCst) {
+            self.tick.raise(log.resume(self.tick.raise(second)));
+        }
+    }
+
+    pub(crate) fn end_backup(&self, run: u64) {
+        let mut backups = self.backups.lock();
+        if backups.remove(&run).is_none() {
+            return;
+        }
+        self.followers
+            .send_if_modified(|all| all.remove(&run).is_some());
+        if backups.is_empty() && !self.has_archive {
+            let mut log = self.log.lock();
+            self.is_on.store(false, Ordering::SeqCst);
+            log.clear(self.tick.raise(0));
+        }
+    }
+
+    /// Returns whether saves are noted. A save counts itself as missed before this load, and
+    /// `serve_backup` stores before a copy reads that count. Both use `SeqCst`, so no save is both
+    /// unnoted and unknown to the copy.
+    pub(super) fn is_on(&self) -> bool {
+        self.is_on.load(Ordering::SeqCst)
     }
 
     /// Begins the notes of a lease, before its first load.
@@ -69,26 +121,32 @@ impl NodeJournal {
         lease: LeaseId,
         cell: Arc<ValidityCell>,
     ) -> Arc<LeaseJournal> {
-        self.change(|log, tick| log.begin(tick, lease.clone()));
+        // A lease that begins unnoted gets the tick 0, so that it continues no earlier lease.
+        self.change(|log, tick| log.begin(tick.unwrap_or(0), lease.clone()));
         self.cells.lock().insert(lease.clone(), cell);
         Arc::new(LeaseJournal {
             node: Arc::clone(self),
             lease,
             saves: Mutex::default(),
+            missed: 0.into(),
         })
     }
 
     pub(super) fn end_lease(&self, lease: &LeaseId) {
         self.cells.lock().remove(lease);
-        self.change(|log, tick| log.end(tick, lease));
+        self.change(|log, tick| match tick {
+            Some(tick) => log.end(tick, lease),
+            None => log.forget(lease),
+        });
     }
 
-    /// Runs `change` on the log with the current tick. The tick is read under the lock, so no note
-    /// can be added to a tick that a page has already reported as complete.
-    pub(super) fn change<T>(&self, change: impl FnOnce(&mut JournalLog, Tick) -> T) -> T {
-        let second = self.next_second();
+    /// Runs `change` on the log with the current tick, or with `None` while no notes are taken. The
+    /// tick is read under the lock, so no note can be added to a tick that a page has already
+    /// reported as complete.
+    pub(super) fn change<T>(&self, change: impl FnOnce(&mut JournalLog, Option<Tick>) -> T) -> T {
         let mut log = self.log.lock();
-        change(&mut log, self.tick.raise(second))
+        let tick = self.is_on().then(|| self.tick.raise(self.next_second()));
+        change(&mut log, tick)
     }
 
     /// Waits for the end of the requested tick, and returns the notes from that tick on.
@@ -119,6 +177,8 @@ impl NodeJournal {
         let (from, time) = (Some(from), self.clock.guess());
         let cells = self.cells.lock();
         self.change(|log, tick| {
+            // Only a backup that counts as dead can find the journal off, and gets an empty page.
+            let tick = tick.unwrap_or(0);
             for (lease, _) in cells.iter().filter(|(_, cell)| cell.is_valid()) {
                 log.confirm(tick, lease);
             }
@@ -128,7 +188,9 @@ impl NodeJournal {
 
     /// Waits a little until the followers have all notes, so that a planned stop opens no gap.
     pub(crate) async fn hand_in(&self) {
-        let last = self.change(|_, tick| tick);
+        let Some(last) = self.change(|_, tick| tick) else {
+            return;
+        };
         let mut followers = self.followers.subscribe();
         let are_done = followers.wait_for(|all| {
             (all.values()).all(|(asked, from)| *from > last || asked.elapsed() >= FOLLOWS_FOR)
@@ -175,5 +237,15 @@ impl NodeJournal {
     /// Returns the whole second after the time that has surely passed (H1).
     fn next_second(&self) -> Tick {
         (self.clock.passed().0 / SECOND + 1).saturating_mul(SECOND)
+    }
+}
+
+async fn end_when_silent(journal: Weak<NodeJournal>, run: u64) {
+    let last_request = || journal.upgrade()?.backups.lock().get(&run).copied();
+    while let Some(last) = last_request().filter(|it| it.elapsed() < BACKUP_SILENCE) {
+        sleep_until(last + BACKUP_SILENCE).await;
+    }
+    if let Some(journal) = journal.upgrade() {
+        journal.end_backup(run);
     }
 }

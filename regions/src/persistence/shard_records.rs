@@ -355,6 +355,8 @@ impl ShardRecords {
         let is_delete = record.is_none();
         let hides = layout.source.is_some() && !Mutation::DeletesWithoutBlank.is_planted();
         let journal = self.backend.rows().journal.as_ref();
+        let missed = journal.and_then(|it| it.miss_save());
+        let journal = journal.filter(|_| missed.is_none());
         let unnoted = journal.map(|it| it.begin_save(key, record.as_ref()));
         let saving = match record {
             Some(record) if facts.only_removes => layout.store.save_removals(key, record),
@@ -367,6 +369,7 @@ impl ShardRecords {
         }
         Ok(async move {
             saving.await?;
+            drop(missed);
             if let Some(unnoted) = unnoted {
                 unnoted.confirm();
             }

@@ -31,6 +31,8 @@ pub(super) struct Bank {
     pub(super) cluster: TestCluster,
     /// Until the first fault, no call may fail, and the cash keeps its sum.
     pub(super) is_faultless: Cell<bool>,
+    /// The only node that the customers use, by its region and its number.
+    pub(super) door: Cell<Option<(&'static str, usize)>>,
     /// The last exact backup that has money under way.
     pub(super) restorable: RefCell<Option<PathBuf>>,
     /// The time, the account and the stamp of each confirmed save.
@@ -54,6 +56,7 @@ impl Bank {
         Ok(Self {
             cluster: TestCluster::start_apart(&regions, &ROUND_TRIPS, configure, program).await?,
             is_faultless: Cell::new(true),
+            door: Cell::new(None),
             restorable: RefCell::default(),
             confirmed: RefCell::default(),
         })
@@ -93,28 +96,41 @@ impl Bank {
         stamps
     }
 
-    /// Takes an ordinary backup. A wrong one panics, and the error is the output of a failed one.
+    /// Takes a backup of any moments. A wrong one panics, and the error is the output of a failed
+    /// one.
     pub(super) async fn backup(&self, node: &TestNode) -> Result<Export, String> {
-        Ok(self.take(node, "backup", Duration::ZERO).await?.1)
+        Ok(self
+            .take(node, "backup --any-moment", Duration::ZERO)
+            .await?
+            .1)
     }
 
-    /// As [`backup`](Self::backup), for an exact one (B4).
-    pub(super) async fn exact_backup(
+    /// As [`backup`](Self::backup), for one moment (B4).
+    pub(super) async fn exact_backup(&self, node: &TestNode) -> Result<Export, String> {
+        Ok(self.check_moment(self.take(node, "backup", Duration::ZERO).await?))
+    }
+
+    /// As [`exact_backup`](Self::exact_backup), by a pause, in which no handler runs (B17).
+    pub(super) async fn paused_backup(
         &self,
         node: &TestNode,
         stall: Duration,
     ) -> Result<Export, String> {
-        let (file, export) = self.take(node, "backup --exact", stall).await?;
-        let cents: i32 = export.final_cents().iter().sum();
-        assert_eq!(cents, 0, "an exact backup has a wrong sum of cents");
+        let export = self.check_moment(self.take(node, "backup --pause-limit 2s", stall).await?);
         if self.is_faultless.get() {
             let cash: i32 = export.books.iter().map(|it| it.cash).sum();
             assert_eq!(cash, 0, "an exact backup has a wrong sum of cash");
         }
+        Ok(export)
+    }
+
+    fn check_moment(&self, (file, export): (PathBuf, Export)) -> Export {
+        let cents: i32 = export.final_cents().iter().sum();
+        assert_eq!(cents, 0, "an exact backup has a wrong sum of cents");
         if export.under_way().next().is_some() {
             self.restorable.replace(Some(file));
         }
-        Ok(export)
+        export
     }
 
     async fn take(
@@ -140,7 +156,10 @@ impl Bank {
 
     async fn call(&self) {
         let [from, to] = [(); 2].map(|()| random_below(ACCOUNTS as u64) as u8);
-        let node = self.cluster.any_node().await;
+        let node = match self.door.get() {
+            Some((region, number)) => self.cluster.node(region, number),
+            None => self.cluster.any_node().await,
+        };
         let (payer, payee) = (account(node, from), account(node, to));
         let reply = match random_below(16) {
             0 => payer.clear().await,

@@ -31,8 +31,6 @@ use crate::{Outcome, observer, one_of};
 const STALL: Duration = Duration::from_secs(3);
 /// The time in which random faults begin.
 const FAULTS_TIME: Duration = Duration::from_secs(25);
-/// The most exact backups that may fail while shards still move after a fault.
-const FAILURES_MAX: usize = 4;
 
 #[test]
 #[ignore = "slow: .ci/run sweeps"]
@@ -58,6 +56,39 @@ fn backups_come_back_into_a_running_cluster_with_each_message_once() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn backups_have_one_moment_and_fail_no_call_while_nodes_leave_and_come_back() {
+    Simulation::new().seeds(1).run(async || {
+        let bank = open(&[1, 3, 3]).await?;
+        let is_over = Cell::new(false);
+        // The customers and the command use the east, whose node stays.
+        let east = bank.cluster.node("east", 0);
+        bank.door.set(Some(("east", 0)));
+        let moves = async {
+            for _ in 0..6 {
+                let region = REGIONS[1 + random_below(2) as usize];
+                let node = bank.cluster.node(region, random_below(3) as usize);
+                node.leave().await?;
+                pause(2).await;
+                node.restart().await?;
+                pause(4).await;
+            }
+            is_over.set(true);
+            Outcome::Ok(())
+        };
+        let backups = async {
+            while !is_over.get() {
+                bank.exact_backup(east).await?;
+            }
+            Outcome::Ok(())
+        };
+        bank.during(async { tokio::try_join!(moves, backups) })
+            .await?;
+        Outcome::Ok(observer::check()?)
+    });
+}
+
+#[test]
 #[ignore = "slow: .ci/run scenarios"]
 fn a_backup_reads_from_holders_whose_region_has_no_majority() {
     Simulation::new().run(async || {
@@ -67,7 +98,7 @@ fn a_backup_reads_from_holders_whose_region_has_no_majority() {
         sleep(Duration::from_secs(10)).await;
         let south = bank.cluster.node("south", 0);
         bank.backup(south).await?;
-        bank.exact_backup(south, Duration::ZERO).await?;
+        bank.exact_backup(south).await?;
         Outcome::Ok(())
     });
 }
@@ -111,7 +142,7 @@ fn finds_a_snapshot_of_busy_actors() {
         let backups = async {
             for _ in 0..20 {
                 let east = bank.cluster.node("east", 0);
-                bank.exact_backup(east, Duration::ZERO).await?;
+                bank.paused_backup(east, Duration::ZERO).await?;
             }
             Ok(())
         };
@@ -127,7 +158,7 @@ async fn taken_back() -> Outcome {
         while bank.restorable.borrow().is_none() {
             pause(2).await;
             let node = bank.cluster.any_node().await;
-            bank.exact_backup(node, Duration::ZERO).await?;
+            bank.exact_backup(node).await?;
         }
         pause(5).await;
         Outcome::Ok(())
@@ -151,18 +182,18 @@ async fn open(sizes: &[usize]) -> Result<Bank, SimulationError> {
     Ok(bank)
 }
 
-/// Each region takes an exact backup beside an ordinary one, and all must succeed.
+/// Each region takes each kind of backup at once, and all must succeed.
 async fn without_faults(bank: &Bank) -> Outcome {
     for region in REGIONS {
         pause(1).await;
         let node = bank.cluster.node(region, 0);
-        tokio::try_join!(bank.exact_backup(node, STALL), bank.backup(node))?;
+        let paused = bank.paused_backup(node, STALL);
+        tokio::try_join!(paused, bank.exact_backup(node), bank.backup(node))?;
     }
     Ok(())
 }
 
-/// A node dies or hands its shards off during two backups. Only the exact one may fail, and
-/// must then succeed without that node.
+/// A node dies or hands its shards off during two backups, which must both succeed.
 async fn with_lost_node(bank: &Bank) -> Outcome {
     let [node, victim] = two_nodes(bank);
     let lose = async {
@@ -173,12 +204,10 @@ async fn with_lost_node(bank: &Bank) -> Outcome {
             _ => drop(victim.leave().await),
         }
     };
-    let exact = bank.exact_backup(node, Duration::ZERO);
+    let exact = bank.exact_backup(node);
     let (ordinary, exact, ()) = tokio::join!(bank.backup(node), exact, lose);
     ordinary?;
-    if exact.is_err() {
-        insist_on_exact_backup(bank).await?;
-    }
+    exact?;
     Ok(victim.restart().await?)
 }
 
@@ -195,7 +224,7 @@ async fn with_faults(bank: &Bank) -> Outcome {
         while !is_over.get() {
             let node = bank.cluster.any_node().await;
             if is_exact {
-                drop(bank.exact_backup(node, Duration::ZERO).await);
+                drop(bank.exact_backup(node).await);
             } else {
                 drop(bank.backup(node).await);
             }
@@ -204,17 +233,8 @@ async fn with_faults(bank: &Bank) -> Outcome {
     };
     tokio::join!(disturb, keep_taking(true), keep_taking(false)).0?;
     bank.backup(bank.cluster.any_node().await).await?;
-    insist_on_exact_backup(bank).await
-}
-
-async fn insist_on_exact_backup(bank: &Bank) -> Outcome {
-    for _ in 0..=FAILURES_MAX {
-        let node = bank.cluster.any_node().await;
-        if bank.exact_backup(node, Duration::ZERO).await.is_ok() {
-            return Ok(());
-        }
-    }
-    Err("no exact backup succeeds after a fault".into())
+    bank.exact_backup(bank.cluster.any_node().await).await?;
+    Ok(())
 }
 
 /// Returns nodes of two random regions.

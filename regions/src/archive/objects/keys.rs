@@ -54,6 +54,12 @@ impl ArchiveKeyRing {
         Ok(Self(lines.into_iter().map(ArchiveKey::new).collect()))
     }
 
+    /// Returns a new key that no file has.
+    pub(super) fn random() -> Self {
+        let line = [(); 2].map(|()| format!("{:032x}", crate::os::random::u128()));
+        Self(vec![ArchiveKey::new(&line.concat())])
+    }
+
     /// Returns the keys, the one for new objects first.
     pub(in crate::archive) fn all(&self) -> &[ArchiveKey] {
         &self.0

@@ -3,6 +3,7 @@
 //! It relies on nothing but whole objects and their names, because some S3 servers ignore
 //! conditional writes.
 
+use std::fmt::Display;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -12,11 +13,13 @@ use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{GetOptions, GetRange, ObjectStore, ObjectStoreExt as _};
 use quorate::host::erased;
+use tempfile::TempDir;
 use tokio::io::AsyncWriteExt as _;
 
 use super::bucket;
 use super::keys::ArchiveKeyRing;
 use crate::archive::ArchiveError;
+use crate::backup::format::writer::folder_of;
 use crate::config::{ArchiveConfig, Config};
 use crate::id::PlaceName;
 
@@ -28,6 +31,8 @@ pub(crate) struct ArchiveStore {
     pub(in crate::archive) config: ArchiveConfig,
     pub(in crate::archive) keys: ArchiveKeyRing,
     pub(in crate::archive) place: Option<PlaceName>,
+    /// The folder of a temporary archive, which is deleted with it.
+    _temporary: Option<TempDir>,
 }
 
 /// An object while it is written. Readers see it only when it is finished.
@@ -63,6 +68,30 @@ impl ArchiveStore {
             config,
             keys,
             place: place.cloned(),
+            _temporary: None,
+        }))
+    }
+
+    /// Creates an archive in a new folder whose path begins with `prefix`. Its key is only in
+    /// memory.
+    pub(in crate::archive) fn temporary(prefix: &std::path::Path) -> Result<Arc<Self>, String> {
+        let failed = |why: &dyn Display| format!("{}… cannot be written: {why}", prefix.display());
+        let name = prefix.file_name().unwrap_or_default();
+        let folder = TempDir::with_prefix_in(name, folder_of(prefix)).map_err(|it| failed(&it))?;
+        let objects = LocalFileSystem::new_with_prefix(&folder).map_err(|it| failed(&it))?;
+        let objects: Arc<dyn ObjectStore> = Arc::new(objects);
+        #[cfg(feature = "test-util")]
+        let objects = if quorate::host::is_simulated() {
+            Arc::new(object_store::memory::InMemory::new())
+        } else {
+            objects
+        };
+        Ok(Arc::new(Self {
+            objects,
+            config: ArchiveConfig::of_folder(folder.path()),
+            keys: ArchiveKeyRing::random(),
+            place: None,
+            _temporary: Some(folder),
         }))
     }
 

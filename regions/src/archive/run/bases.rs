@@ -7,9 +7,9 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
+use super::Archiver;
 use super::schedule::BaseSchedule;
 use super::segments::{SegmentInput, WRITING};
-use super::{Archiver, REVIEW_EVERY};
 use crate::archive::ArchiveError;
 use crate::archive::catalog::base_name;
 use crate::archive::coverage::{ArchiveBase, Coverage};
@@ -22,7 +22,7 @@ use crate::os::random;
 impl Archiver {
     pub(super) async fn take_bases(self: Arc<Self>) {
         let (mut tasks, mut schedule) = (JoinSet::new(), BaseSchedule::default());
-        let (began, mut reviews) = (Instant::now(), interval(REVIEW_EVERY));
+        let (began, mut reviews) = (Instant::now(), interval(self.pace()));
         reviews.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
@@ -46,11 +46,15 @@ impl Archiver {
         let can_write = !state.failures.contains_key(WRITING);
         let names = state.names.iter().filter(|_| can_write);
         let parts = names.flat_map(|(name, kind)| kind.parts_of(name));
+        let parts = parts.filter(|part| self.backup().is_none_or(|it| it.has(part)));
         schedule.handle_review(now, state.coverage(), parts, self.store.config.keep);
     }
 
     async fn take_base(self: Arc<Self>, part: Part) -> (Part, Option<ArchiveBase>) {
         let copied = self.copy(&part).await;
+        if let Some(backup) = self.backup() {
+            backup.note_copy(&part, copied.as_ref().err());
+        }
         let base = self.note("copying", copied);
         if let Some(base) = base {
             let mut input = SegmentInput::default();
@@ -64,7 +68,15 @@ impl Archiver {
         // Check first that the erasures can be read. If that failed only after the copy, each
         // attempt would leave an unused base in the store.
         Erasures::load(&self.store).await?;
-        let mut page = self.base_page(part, BasePosition::default()).await?;
+        // A backup of some keys copies only those, in their order.
+        let mut keys = self.backup().map_or(&[][..], |it| it.keys(part)).iter();
+        let mut next_key = || {
+            Some(BasePosition {
+                key: keys.next()?.clone(),
+                ..BasePosition::default()
+            })
+        };
+        let mut page = self.base_page(part, next_key().unwrap_or_default()).await?;
         let mut base = ArchiveBase {
             began: page.began,
             ended: page.ended,
@@ -78,7 +90,9 @@ impl Archiver {
                 writer.add(item).await?;
             }
             base.ended = base.ended.max(page.ended);
-            let Some(next) = page.next else { break };
+            let Some(next) = page.next.or_else(&mut next_key) else {
+                break;
+            };
             page = self.base_page(part, next).await?;
         }
         writer.finish(&Coverage::default()).await?;
@@ -92,8 +106,14 @@ impl Archiver {
     }
 
     async fn base_page(&self, part: &Part, position: BasePosition) -> Result<BasePage, String> {
-        self.holders
-            .ask(part, &BackupRequest::Base(part.clone(), position))
-            .await
+        match self.backup() {
+            Some(backup) => backup.read(&self.holders, part, position).await,
+            None => {
+                (self
+                    .holders
+                    .ask(part, &BackupRequest::Base(part.clone(), position)))
+                .await
+            }
+        }
     }
 }

@@ -8,7 +8,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::sleep;
 
 use super::segments::SegmentInput;
-use super::{Archiver, REVIEW_EVERY};
+use super::{Archiver, Purpose, REVIEW_EVERY};
 use crate::archive::arguments::RunArguments;
 use crate::archive::coverage::ClusterFacts;
 use crate::backup::client::arguments::Selection;
@@ -53,7 +53,7 @@ impl Archiver {
                 work.strip_prefix(JOURNAL_OF)
                     .is_none_or(|it| followed.contains_key(it))
             });
-            sleep(REVIEW_EVERY).await;
+            sleep(self.pace()).await;
         }
     }
 
@@ -66,16 +66,14 @@ impl Archiver {
         regions: &RegionSet,
         checked: Option<Tick>,
     ) -> Result<(), String> {
+        let Purpose::Archive(arguments) = &self.purpose else {
+            return Ok(());
+        };
         let mut input = SegmentInput::default();
         {
             let mut state = self.state.lock();
             state.cluster = cluster_facts(&self.holders, regions).max(state.cluster.clone());
-            let names = wanted_names(
-                &self.holders,
-                &self.arguments,
-                (survey, regions),
-                &state.names,
-            )?;
+            let names = wanted_names(&self.holders, arguments, (survey, regions), &state.names)?;
             let last = state.positions.values().max().map_or(0, |it| it - 1);
             for (name, kind) in names.iter().filter(|it| !state.names.contains_key(it.0)) {
                 let ticks = TickSet::of(checked.map_or(Tick::MAX, |it| it + 1), last);
@@ -111,7 +109,11 @@ impl Archiver {
                 request.from = state.positions.get(&node.name).copied().or(first);
                 request.names = state.names.keys().cloned().collect();
             }
-            let page = node.ask(&BackupRequest::Journal(request.clone())).await;
+            let asked = match self.purpose {
+                Purpose::Archive(_) => BackupRequest::Journal(request.clone()),
+                Purpose::Backup(_) => BackupRequest::BackupJournal(request.clone()),
+            };
+            let page = node.ask(&asked).await;
             let page: JournalPage = match page {
                 Err(BackupError::Transient(_)) => return,
                 page => match self.note(&format!("{JOURNAL_OF}{}", node.name), page) {

@@ -5,6 +5,7 @@
 //! - `follow`: asks the cluster for its names, and each node for its journal.
 //! - `segments`: writes what has arrived, each second.
 //! - `bases`: copies each part once a day, and after a gap in its notes. `schedule` decides when.
+//! - `backup`: runs these tasks on a temporary archive, until that has one moment.
 //! - `upkeep`: merges segments, and deletes what is older than `keep`.
 //! - `other_histories`: deletes the histories of earlier clusters.
 //! - `versions`: notices a bucket that keeps what is deleted.
@@ -12,6 +13,7 @@
 //! All lasting state is in the store, and each object is either complete or absent. So the command
 //! may be killed at any time, and several commands may run at once.
 
+mod backup;
 mod bases;
 mod follow;
 mod other_histories;
@@ -30,6 +32,8 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use self::backup::BackupWork;
+pub(crate) use self::backup::take_moment;
 use self::segments::SegmentInput;
 use super::arguments::RunArguments;
 use super::catalog::Catalog;
@@ -56,10 +60,15 @@ const FAILURE_TIME_MAX: Duration = Duration::from_secs(90);
 struct Archiver {
     holders: Arc<Holders>,
     store: Arc<ArchiveStore>,
-    arguments: Arc<RunArguments>,
+    purpose: Purpose,
     history: String,
     inputs: mpsc::Sender<SegmentInput>,
     state: Mutex<ArchiverState>,
+}
+
+enum Purpose {
+    Archive(Arc<RunArguments>),
+    Backup(BackupWork),
 }
 
 #[derive(Default)]
@@ -93,7 +102,7 @@ pub(crate) async fn run(
         let archiver = Arc::new(Archiver {
             holders: Arc::clone(holders),
             store: Arc::clone(&store),
-            arguments: Arc::clone(&arguments),
+            purpose: Purpose::Archive(Arc::clone(&arguments)),
             history: state.catalog.history.clone(),
             inputs,
             state: Mutex::new(state),
@@ -115,11 +124,7 @@ async fn keep_history(
     printer: &mut Printer<'_>,
 ) {
     archiver.state.lock().update_newest();
-    let mut tasks = JoinSet::new();
-    tasks.spawn(erased(Arc::clone(archiver).follow_cluster()));
-    tasks.spawn(erased(Arc::clone(archiver).write_segments(arrived)));
-    tasks.spawn(erased(Arc::clone(archiver).take_bases()));
-    tasks.spawn(erased(Arc::clone(archiver).keep_in_order()));
+    let mut tasks = archiver.spawn_tasks(arrived);
     tasks.spawn(erased(Arc::clone(archiver).tell_nodes()));
     let mut shown = BTreeMap::new();
     while tasks.try_join_next().is_none() {
@@ -149,6 +154,27 @@ async fn keep_history(
 }
 
 impl Archiver {
+    fn spawn_tasks(self: &Arc<Self>, arrived: mpsc::Receiver<SegmentInput>) -> JoinSet<()> {
+        let mut tasks = JoinSet::new();
+        tasks.spawn(erased(Arc::clone(self).follow_cluster()));
+        tasks.spawn(erased(Arc::clone(self).write_segments(arrived)));
+        tasks.spawn(erased(Arc::clone(self).take_bases()));
+        tasks.spawn(erased(Arc::clone(self).keep_in_order()));
+        tasks
+    }
+
+    fn backup(&self) -> Option<&BackupWork> {
+        match &self.purpose {
+            Purpose::Archive(_) => None,
+            Purpose::Backup(work) => Some(work),
+        }
+    }
+
+    /// Returns the time between two looks at the nodes and at the need for bases.
+    fn pace(&self) -> Duration {
+        self.backup().map_or(REVIEW_EVERY, |_| backup::PACE)
+    }
+
     /// Records the outcome of some work. The command prints one line when the work begins to fail,
     /// and another when it recovers.
     fn note<T>(&self, work: &str, outcome: Result<T, impl ToString>) -> Option<T> {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use clap::{ArgGroup, Args, ValueEnum};
 
 use super::past_time::MomentArguments;
-use crate::backup::protocol::PAUSE_MAX;
 
 #[derive(Args)]
 pub(crate) struct Selection {
@@ -50,15 +49,18 @@ pub(crate) struct BackupArguments {
     pub(super) selection: Selection,
     #[command(flatten)]
     pub(super) scope: RegionalNames,
-    /// Take all actors at one moment; calls wait briefly for that
+    /// Take all actors at one moment, which is the default
     #[arg(long)]
-    pub(super) exact: bool,
-    /// The longest time for which --exact lets calls wait
-    #[arg(long, value_name = "TIME", default_value = "2s", requires = "exact", value_parser = pause_limit)]
-    pub(super) pause_limit: Duration,
+    exact: bool,
+    /// Take each actor at a moment of its own, which also works while nodes fail
+    #[arg(long, conflicts_with_all = ["exact", "pause_limit"])]
+    pub(super) any_moment: bool,
+    /// Take the moment by a pause of at most this time, as nodes of 0.1.4 need
+    #[arg(long, hide = true, value_name = "TIME", value_parser = super::upgrade::pause_limit)]
+    pub(super) pause_limit: Option<Duration>,
     /// The most MiB a second, which spares the calls; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 12)]
-    pub(super) max_rate: u32,
+    pub(crate) max_rate: u32,
     /// Let the data of confined places leave their regions
     #[arg(long)]
     pub(crate) leave_confinement: bool,
@@ -133,13 +135,6 @@ impl RestoreArguments {
     pub(crate) fn reads_abroad(&self) -> bool {
         self.read_abroad || self.leave_confinement
     }
-}
-
-fn pause_limit(text: &str) -> Result<Duration, String> {
-    let limit = humantime::parse_duration(text).map_err(|it| it.to_string())?;
-    (!limit.is_zero() && limit <= PAUSE_MAX)
-        .then_some(limit)
-        .ok_or_else(|| format!("the limit must be above zero, and at most {PAUSE_MAX:?}"))
 }
 
 fn pair(text: &str) -> Result<(String, String), &'static str> {

@@ -174,7 +174,7 @@ impl Holders {
     }
 
     /// Returns the last known holder of a part, and waits for one if there is none.
-    pub(super) async fn of(&self, part: &Part) -> Result<AskedNode, String> {
+    pub(crate) async fn of(&self, part: &Part) -> Result<AskedNode, String> {
         let (deadline, mut survey) = (
             Instant::now() + UNHELD_MAX,
             Arc::clone(&self.known.lock().survey),

@@ -5,7 +5,8 @@
 //! - `arguments`: the command lines. `selection` chooses names by them, and `past_time` parses
 //!   their times. `confined` keeps the data of confined places in their regions.
 //! - `holders`: finds the node that holds each lease, and asks it.
-//! - `take`: reads all parts into a file; `moment` pauses the cluster for `--exact`.
+//! - `plan`: the names of a backup. `take` reads them from snapshots, and `upgrade` pauses the
+//!   cluster for that. The usual way to one moment is in `archive::run`.
 //! - `contents`: counts the contents of a file, for `verify` and `restore`. `export` prints them.
 //! - `restore`: checks that a file may be restored, and restores it.
 //! - `index`: finds the chosen actors in a file; `transfer` sends them to their holders.
@@ -16,12 +17,13 @@ pub(crate) mod contents;
 pub(crate) mod export;
 pub(crate) mod holders;
 mod index;
-mod moment;
 pub(crate) mod past_time;
+pub(crate) mod plan;
 pub(crate) mod restore;
 pub(crate) mod selection;
 pub(crate) mod take;
 mod transfer;
+mod upgrade;
 
 use std::time::Duration;
 

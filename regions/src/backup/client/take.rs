@@ -1,9 +1,8 @@
-//! Takes a backup: reads the parts (shards and singletons) of some names from their holders, a few
-//! at a time, and writes them as one file (B1 to B3).
+//! Takes a backup from snapshots: reads the parts (shards and singletons) of some names from their
+//! holders, a few at a time, and writes them as one file (B1 to B3).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Seek as _, Write as _};
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,15 +12,12 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::PROGRESS_EVERY;
-use super::arguments::BackupArguments;
-use super::confined::check_is_within;
 use super::holders::{ClusterData, Failures, Holders};
-use super::moment::{self, PausePlan};
+use super::upgrade::{self, PausePlan};
 use crate::Config;
 use crate::backup::format::SealedFile;
-use crate::backup::format::is_standard;
 use crate::backup::format::lines::{Counts, FileHeader, Line, VERSION, write_line};
-use crate::backup::format::reader::{BackupReader, ItemCheck, no_temporary, open_stream};
+use crate::backup::format::reader::{ItemCheck, no_temporary};
 use crate::backup::format::writer::BackupWriter;
 use crate::backup::protocol::{
     BackupError, BackupItem, BackupRequest, ItemPage, NameKind, PageRequest, Part,
@@ -29,7 +25,7 @@ use crate::backup::protocol::{
 use crate::id::SingletonScope;
 use crate::lease::RegionSet;
 use crate::os::wall_clock;
-use crate::terminal::{Printer, size};
+use crate::terminal::size;
 
 /// The most parts that are read at once.
 pub(super) const READERS_MAX: usize = 8;
@@ -42,10 +38,10 @@ const SEGMENT_BYTES_MAX: usize = 4 << 20;
 struct Segment(SealedFile, ItemCheck);
 
 /// The result of writing all actors of a backup, whose final lines are still to be written.
-pub(super) struct Taken {
-    counts: Counts,
+pub(crate) struct Taken {
+    pub(crate) counts: Counts,
     /// The keys that the operator has asked for, and that were not found under any name.
-    missing: BTreeSet<String>,
+    pub(crate) missing: BTreeSet<String>,
 }
 
 /// Reads one part.
@@ -56,85 +52,6 @@ struct PartReader {
     /// For an exact backup, the number that identifies the snapshots of its pause.
     moment: Option<u64>,
     segments: mpsc::Sender<Segment>,
-}
-
-/// Runs `quorate backup`. Returns the names that were backed up with all their keys.
-pub(crate) async fn backup(
-    holders: &Arc<Holders>,
-    arguments: &BackupArguments,
-    printer: &mut Printer<'_>,
-) -> Result<BTreeSet<String>, String> {
-    let mut writer = BackupWriter::open(&arguments.file, printer)?;
-    let (survey, regions) = holders.first_survey().await?;
-    if let Some(unknown) = arguments
-        .scope
-        .regions
-        .iter()
-        .find(|it| !regions.regions.contains_key(it.as_str()))
-    {
-        return Err(format!("the cluster has no region {unknown:?}"));
-    }
-    let all = names_with_data(&holders.config, &survey, &regions);
-    let chosen = arguments
-        .scope
-        .choose(&arguments.selection, &all, &holders.config)?;
-    if !arguments.leave_confinement {
-        check_is_within(
-            &holders.config,
-            |it| chosen.contains(it),
-            "--leave-confinement",
-        )?;
-    }
-    let mut names = BTreeMap::new();
-    for name in &chosen {
-        let kind = survey.kind(name).ok_or_else(|| unserved(name, &survey))?;
-        names.insert(name.clone(), kind);
-    }
-    let header = FileHeader {
-        exact: arguments.exact,
-        ..header(
-            &holders.config,
-            &regions,
-            names,
-            arguments.selection.key_set(),
-        )
-    };
-    check_replaced(&arguments.file, &header, &all)?;
-    let pause = arguments
-        .exact
-        .then(|| pause_plan(arguments, &survey, &header));
-    let taken = take(holders, &header, pause, arguments.max_rate, &mut writer).await?;
-    for key in &taken.missing {
-        let text = format!("the key {key:?} has no saved data; `quorate keys` lists the keys");
-        if taken.counts.actors == 0 {
-            return Err(text);
-        }
-        writer.printer.line(format_args!("warning: {text}"));
-    }
-    let summary = taken.finish(writer)?;
-    for region in regions
-        .regions
-        .keys()
-        .filter(|it| !survey.has_region(it.as_str()))
-    {
-        printer.line(format_args!(
-            "warning: no node of {region} has answered, so the backup has no regional name of it"
-        ));
-    }
-    for (name, it) in holders.config.confined() {
-        if arguments.scope.global && arguments.selection.takes(name) && !chosen.contains(name) {
-            let place = &it.place;
-            printer.line(format_args!(
-                "{name} is confined and left out; --place {place} takes it"
-            ));
-        }
-    }
-    printer.good(format_args!("the backup is complete: {summary}"));
-    Ok(if header.keys.is_empty() {
-        chosen
-    } else {
-        BTreeSet::new()
-    })
 }
 
 pub(crate) fn unserved(name: &str, survey: &ClusterData) -> String {
@@ -174,7 +91,7 @@ pub(super) async fn take(
 ) -> Result<Taken, String> {
     let (mut jobs, mut moment) = (jobs(header), None);
     if let Some(mut pause) = pause {
-        let (number, time) = moment::mark(holders, &pause, writer.printer).await?;
+        let (number, time) = upgrade::mark(holders, &pause, writer.printer).await?;
         for (part, _) in &jobs {
             pause.parts.remove(part);
         }
@@ -251,7 +168,7 @@ async fn segment_at(time: Instant, finished: &mut mpsc::Receiver<Segment>) -> Op
 }
 
 /// Returns how long `bytes` take at `rate` MiB a second. A rate of 0 means no limit.
-fn time_for(bytes: u64, rate: u32) -> Duration {
+pub(crate) fn time_for(bytes: u64, rate: u32) -> Duration {
     (Duration::from_secs(bytes) / (1 << 20))
         .checked_div(rate)
         .unwrap_or_default()
@@ -305,7 +222,7 @@ impl PartReader {
                 }
                 Err(error @ (BackupError::NotHeld | BackupError::Lost(_))) if start.is_exact => {
                     return Err(format!(
-                        "{} has lost the moment of the backup, because {error}; take another backup",
+                        "{} has lost the moment of the backup, because {error}; take another backup, or add --any-moment",
                         self.part.name
                     ));
                 }
@@ -347,52 +264,6 @@ impl Segment {
         self.0
             .write_all(&lines)
             .map_err(|it| no_temporary(&it).to_string())
-    }
-}
-
-/// Refuses to overwrite a backup that has data which the new backup would lack. That includes the
-/// backup of another cluster, from which this cluster may still have to be restored.
-fn check_replaced(path: &Path, new: &FileHeader, all: &BTreeSet<String>) -> Result<(), String> {
-    let is_file = !is_standard(path) && path.is_file();
-    let Some(Ok(BackupReader { header: old, .. })) =
-        is_file.then(|| open_stream(path).and_then(BackupReader::new))
-    else {
-        return Ok(());
-    };
-    let why = if old.groups.is_disjoint(&new.groups) {
-        "is the backup of another or an earlier cluster"
-    } else if (!new.keys.is_empty() && (old.keys.is_empty() || !old.keys.is_subset(&new.keys)))
-        || old
-            .names
-            .keys()
-            .any(|it| all.contains(it) && !new.names.contains_key(it))
-    {
-        "has names or keys that this backup would lack"
-    } else {
-        return Ok(());
-    };
-    Err(format!(
-        "{} {why}; move it away, or name another file",
-        path.display()
-    ))
-}
-
-fn pause_plan(arguments: &BackupArguments, survey: &ClusterData, header: &FileHeader) -> PausePlan {
-    let served = survey.answers().flat_map(|(_, it)| &it.names);
-    let running =
-        served.filter(|(name, it)| !it.held.is_empty() && !arguments.selection.skips(name));
-    let names = running
-        .map(|(name, it)| (name, &it.kind))
-        .chain(&header.names);
-    let parts = names.flat_map(|(name, kind)| {
-        (0..kind.parts()).map(|shard| Part {
-            name: name.clone(),
-            shard,
-        })
-    });
-    PausePlan {
-        parts: parts.collect(),
-        limit: arguments.pause_limit,
     }
 }
 

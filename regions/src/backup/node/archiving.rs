@@ -1,5 +1,5 @@
-//! Makes the pages of a *base* for `quorate archive run` (H6). A base is a full copy of one shard
-//! or singleton.
+//! Makes the pages of a *base* for an archive (H6) or a backup (B4). A base is a full copy of one
+//! shard or singleton.
 //!
 //! A base needs no snapshot, because its reader applies the saves that the journal has recorded
 //! since the copy began. So the node keeps nothing between two pages, and saves go on undisturbed.
@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use quorate::durable::{SaveError, StoredState};
 use quorate::host::{RowRange, SpaceId};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::NodeBackups;
 use crate::backup::protocol::{BackupError, BasePage, BasePosition, NameKind, Part};
@@ -23,6 +23,8 @@ use crate::records::{PAGE_KEYS_MAX, Record, RecordPage, WallTime};
 /// A page takes no further actor once it has this size, or has taken this long to read.
 const PAGE_BYTES: usize = 2 << 20;
 const PAGE_TIME: Duration = Duration::from_secs(2);
+/// The pause between two looks at the saves that began before the journal took notes.
+const MISSED_SAVE_PAUSE: Duration = Duration::from_millis(10);
 /// The size from which the rows of one actor go on in the next page.
 const ROWS_BYTES: usize = 512 << 10;
 /// The most actors whose rows are read at once.
@@ -33,15 +35,24 @@ const ROWS_END: &[u8] = &[0xff; 10];
 /// The items of one actor and, if its rows did not all fit, the position at which they continue.
 type ActorItems = (Vec<ArchiveItem>, Option<BasePosition>);
 
+/// The command that reads a base.
+#[derive(Clone, Copy)]
+pub(super) enum BaseUse {
+    Archive,
+    Backup { is_one_key: bool },
+}
+
 impl NodeBackups {
-    pub(super) fn journal(&self) -> Result<&NodeJournal, BackupError> {
-        self.journal.as_deref().ok_or_else(no_journal)
+    /// Returns the journal, if the node's file has an archive.
+    pub(crate) fn archive_journal(&self) -> Result<&NodeJournal, BackupError> {
+        (self.journal.has_archive.then_some(&*self.journal)).ok_or_else(no_journal)
     }
 
     pub(super) async fn base_page(
         &self,
         part: &Part,
         position: BasePosition,
+        used: BaseUse,
     ) -> Result<BasePage, BackupError> {
         let data = self.held(part)?;
         let journal = data.state.journal.as_ref().ok_or_else(no_journal)?;
@@ -51,20 +62,36 @@ impl NodeBackups {
                 .filter(|_| !data.state.hold.actors.is_held());
             tick.ok_or_else(|| BackupError::Transient("a restore is changing it".to_owned()))
         };
+        let deadline = Instant::now() + PAGE_TIME;
+        while journal.misses_a_save() {
+            if Instant::now() >= deadline {
+                return Err(BackupError::Transient("a save does not end".to_owned()));
+            }
+            sleep(MISSED_SAVE_PAUSE).await;
+        }
         let began = tick()?;
+        let is_one_key = matches!(used, BaseUse::Backup { is_one_key: true });
+        let has_keys = self.names[&part.name].kind != NameKind::Singleton;
+        let first_key = position.key.clone();
         let (items, next) = if position.spaces.is_empty() {
             let store = Arc::clone(&data.store);
-            let page = match self.names[&part.name].kind {
-                NameKind::Singleton => {
-                    journal.repeat_singleton();
-                    RecordPage {
-                        records: vec![(String::new(), store.record_of_key(String::new()).await?)],
-                        ..RecordPage::default()
-                    }
+            if !has_keys {
+                journal.repeat_singleton();
+            }
+            let page = if is_one_key || !has_keys {
+                let record = store.record_of_key(position.key.clone()).await?;
+                RecordPage {
+                    records: vec![(position.key, record)],
+                    ..RecordPage::default()
                 }
-                // Pass 0 as the current time, so that no state counts as expired. An expired state
-                // belongs in the base until the journal records its deletion.
-                _ => store.records_from(position.key, WallTime(0)).await?,
+            } else {
+                let passed = match used {
+                    // An expired state belongs in the base until the journal records its deletion,
+                    // because the archive also serves the moments before its end.
+                    BaseUse::Archive => WallTime(0),
+                    BaseUse::Backup { .. } => data.state.clock.passed(),
+                };
+                store.records_from(position.key, passed).await?
             };
             read_actors(&data.store, part, page).await?
         } else {
@@ -80,8 +107,7 @@ impl NodeBackups {
             began,
             ended: tick()?,
             items,
-            // The only key of a singleton is empty.
-            next: next.filter(|it| self.names[&part.name].kind.parts() > 1 || it.key.is_empty()),
+            next: next.filter(|it| it.key == first_key || (has_keys && !is_one_key)),
         })
     }
 }

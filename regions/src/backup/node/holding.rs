@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::pause::busy_actor;
 use super::{NodeBackups, OwnRegion};
 use crate::backup::protocol::{BackupError, HoldReport, ItemWrite, Part, WriteReport};
-use crate::hosting::{HoldForm, KILL_AFTER, SavedHold};
+use crate::hosting::{HeldData, HoldForm, KILL_AFTER, SavedHold};
 use crate::persistence::{Marker, stored};
 
 /// The time between two looks at the handlers that were running when a hold began.
@@ -96,5 +95,14 @@ impl NodeBackups {
             tracing::warn!(name = part.name, "an operator abandons a restore");
         }
         Ok(has_ended)
+    }
+}
+
+/// Describes an actor that keeps a part from coming to rest.
+pub(super) fn busy_actor(part: &Part, data: &HeldData) -> String {
+    let key = data.actors.busy_key();
+    match key.filter(|_| !quorate::host::hides_keys_of(&part.name)) {
+        Some(key) => format!("the key {key:?} of {}", part.name),
+        None => part.name.clone(),
     }
 }

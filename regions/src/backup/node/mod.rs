@@ -2,18 +2,18 @@
 //! through no third node. A *part* is the data under one lease: a shard or a singleton.
 //!
 //! - `runs`: the snapshots and half-written actors that the node keeps for each command.
-//! - `reading`: makes pages from a snapshot. `pause` takes all snapshots at one moment.
+//! - `reading`: makes pages from a snapshot. `upgrade` has the pause of the previous release.
 //! - `writing`: restores actors, by writing first their entries and then their records.
 //! - `holding`: keeps durable messages and reminders back during a restore.
-//! - `archiving`: makes the pages of a base, the archive's full copy of a part.
+//! - `archiving`: makes the pages of a base, the full copy of a part for a backup or an archive.
 //! - `confined`: refuses to give the data of confined places to commands in other regions.
 
 mod archiving;
 mod confined;
 mod holding;
-mod pause;
 mod reading;
 mod runs;
+mod upgrade;
 mod writing;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,8 +24,9 @@ use quorate::host::Mutex;
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
-use self::pause::OpenPause;
+use self::archiving::BaseUse;
 use self::runs::CommandRuns;
+use self::upgrade::OpenPause;
 use super::protocol::{
     BackupError, BackupRequest, NameKind, NodeData, Part, ServedName, WriteReport,
 };
@@ -52,7 +53,7 @@ pub(crate) struct NodeBackups {
     room: Arc<Semaphore>,
     runs: CommandRuns,
     pause: Mutex<Option<OpenPause>>,
-    pub(crate) journal: Option<Arc<NodeJournal>>,
+    journal: Arc<NodeJournal>,
 }
 
 /// Gives access to the node's replica of its region.
@@ -75,7 +76,7 @@ impl NodeBackups {
     pub(crate) fn new(
         config: &Config,
         resources: &[RegisteredResource],
-        journal: Option<Arc<NodeJournal>>,
+        journal: Arc<NodeJournal>,
     ) -> Self {
         let mut names = BTreeMap::new();
         for it in resources.iter().filter(|it| it.host.can_host()) {
@@ -236,6 +237,7 @@ impl NodeBackups {
             BackupRequest::KeepAlive => encoded(Ok(())),
             BackupRequest::End(time, names) => {
                 self.runs.end(run);
+                self.journal.end_backup(run);
                 self.note_backup(time, names);
                 encoded(Ok(()))
             }
@@ -259,10 +261,30 @@ impl NodeBackups {
                 encoded(self.end_hold(run, &part, abandons).await)
             }
             BackupRequest::Check(part, kind, values) => encoded(self.check(&part, &kind, values)),
-            BackupRequest::Journal(page) => encoded(Ok(self.journal()?.page(run, page).await)),
-            BackupRequest::Base(part, position) => encoded(self.base_page(&part, position).await),
+            BackupRequest::Journal(page) => {
+                encoded(Ok(self.archive_journal()?.page(run, page).await))
+            }
+            BackupRequest::Base(part, position) => {
+                self.archive_journal()?;
+                encoded(self.base_page(&part, position, BaseUse::Archive).await)
+            }
+            BackupRequest::BackupJournal(page) => {
+                self.journal.serve_backup(run).await;
+                encoded(Ok(self.journal.page(run, page).await))
+            }
+            BackupRequest::BackupBase {
+                part,
+                position,
+                is_one_key,
+            } => {
+                self.journal.serve_backup(run).await;
+                encoded(
+                    self.base_page(&part, position, BaseUse::Backup { is_one_key })
+                        .await,
+                )
+            }
             BackupRequest::Archived(report) => {
-                let journal = self.journal()?;
+                let journal = self.archive_journal()?;
                 if let Some(report) = report {
                     journal.note_report(report);
                 }

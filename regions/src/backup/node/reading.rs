@@ -1,8 +1,8 @@
 //! Makes the pages of a backup from a snapshot (B1, B2).
 //!
-//! Without `--exact`, each page has a snapshot of its own. The snapshot is kept after its page only
-//! if the *entries* of an actor (the contents of its tables and outbox) continue on the next page.
-//! From then on it covers only that actor.
+//! Unless a pause has marked one, each page has a snapshot of its own. The snapshot is kept after
+//! its page only if the *entries* of an actor (the contents of its tables and outbox) continue on
+//! the next page. From then on it covers only that actor.
 
 use std::sync::Arc;
 use std::time::Duration;

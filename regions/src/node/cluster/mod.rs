@@ -340,9 +340,7 @@ impl Cluster {
         self.send_held_casts(HELD_CASTS_WAIT).await;
         self.hand_over(true).await;
         self.send_held_casts(LAST_CASTS_WAIT).await;
-        if let Some(journal) = &self.node.journal {
-            journal.hand_in().await;
-        }
+        self.node.journal.hand_in().await;
         remove_will();
         drop(self.hosts);
         let stopped = self.node.stop().await;

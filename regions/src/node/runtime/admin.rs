@@ -70,7 +70,11 @@ impl Admin {
             #[cfg(feature = "workflows")]
             workflows: node.workflows.clone(),
             keeps_records: config.node.records,
-            backups: crate::backup::node::NodeBackups::new(config, resources, node.journal.clone()),
+            backups: crate::backup::node::NodeBackups::new(
+                config,
+                resources,
+                Arc::clone(&node.journal),
+            ),
             access: node.access.clone(),
             regions: Arc::downgrade(&node.regions),
             process: crate::id::ProcessId::new(&node.own_node.name, crate::os::random::u64()),

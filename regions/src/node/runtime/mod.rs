@@ -78,7 +78,7 @@ pub(crate) struct NodeRuntime {
     starts: Arc<StartNotes>,
     pub(crate) app: System,
     pub(crate) clock: ClusterTime,
-    pub(super) journal: Option<Arc<NodeJournal>>,
+    pub(super) journal: Arc<NodeJournal>,
     lease: System,
     pub(super) own_node: OwnNode,
     connections: Connections,
@@ -396,7 +396,7 @@ impl NodeRuntime {
         let (time, manager) = (self.clock.clone(), sender.clone());
         let mut actors =
             HostedActors::new(problems, sessions, time, starts, manager, stores, replica);
-        actors.journal.clone_from(&self.journal);
+        actors.journal = Some(Arc::clone(&self.journal));
         let is_known = |name: &String| name == "*" || singletons.iter().any(|it| it.name == name);
         let paused = config.node.paused.iter().cloned().partition(is_known);
         let gates = self.open_gates(&singletons, &sender);
@@ -424,7 +424,7 @@ impl NodeRuntime {
             gates,
             starts: Arc::clone(&self.starts),
             clock: self.clock.clone(),
-            journal: self.journal.clone(),
+            journal: Arc::clone(&self.journal),
             disk: OwnDisk::clone(&self.disk),
             regions: regions.clone(),
             tls: self.connections.credentials.tls(),

@@ -42,7 +42,7 @@ pub(crate) struct NodeWatches {
     pub(crate) gates: Vec<Arc<Gate>>,
     pub(crate) starts: Arc<StartNotes>,
     pub(crate) clock: ClusterTime,
-    pub(crate) journal: Option<Arc<NodeJournal>>,
+    pub(crate) journal: Arc<NodeJournal>,
     pub(crate) disk: OwnDisk,
     pub(crate) regions: KnownRegions,
     pub(crate) tls: Option<Tls>,
@@ -109,7 +109,9 @@ impl Inspection {
         let live = live.map(|(region, node)| format!("{region}/{node}"));
         let absent = absent_revocations(&self.node.access.revocations().table, &live.collect());
         status.other_settings.extend(absent);
-        (status.other_settings).extend(self.node.journal.iter().flat_map(|it| it.problems()));
+        if self.node.journal.has_archive {
+            status.other_settings.extend(self.node.journal.problems());
+        }
         let databases = self.node.names.iter().flat_map(NamedRecords::databases);
         let databases: BTreeSet<_> = databases.map(|it| it.to_string()).collect();
         Status {

@@ -28,7 +28,9 @@ pub(super) fn refused_files(backup: &str) -> Vec<(Vec<u8>, &'static str)> {
         (utf_16(u16::to_be_bytes), "in UTF-16"),
         (backup.replacen(":1,", ":12,", 1).into(), "a later release"),
         (
-            backup.replacen("false", "true", 1).into(),
+            backup
+                .replacen("\"cluster\":\"", "\"cluster\":\"x", 1)
+                .into(),
             "its checksum does not fit",
         ),
         (backup.repeat(2).into(), "goes on after the end"),

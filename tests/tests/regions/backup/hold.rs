@@ -105,10 +105,12 @@ async fn exact_backup_during_a_restore() {
     world.run("backup a.jsonl --exact").await.unwrap();
     drop(world.begin_backup(&format!("{TOTAL} u.jsonl")).await);
 
-    let printed = world.run("backup b.jsonl --exact").await;
+    let printed = world.run("backup b.jsonl --pause-limit 2s").await;
     let refusal = printed.expect_err("a half restored cluster has passed for one moment");
     assert!(refusal.contains("restore holds global/carts"), "{refusal}");
-    world.run("backup b.jsonl").await.unwrap();
+    let why = "global/carts: a restore is changing it";
+    world.refuses("backup b.jsonl", why).await;
+    world.run("backup b.jsonl --any-moment").await.unwrap();
     world.run("restore --abandon").await.unwrap();
     world.run("backup c.jsonl --exact").await.unwrap();
 }

@@ -27,7 +27,7 @@ fn a_new_cluster_gets_the_states_tables_reminders_keys_and_messages_of_each_kind
         world.prints("backup a.jsonl", "complete: 5 actors").await;
         let report = world.folder.run("verify a.jsonl").await.unwrap();
         assert!(
-            report.contains("unsent messages: 3") && report.contains("its own moment"),
+            report.contains("unsent messages: 3") && report.contains("of one moment"),
             "{report}"
         );
         let floor: i64 = report

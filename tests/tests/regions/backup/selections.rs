@@ -123,7 +123,7 @@ fn a_restore_that_replaces_less_than_all_of_one_moment_warns_of_exchanged_messag
             add(&cart, 1).await;
         }
         world.run("backup a.jsonl --exact").await.unwrap();
-        world.run("backup b.jsonl").await.unwrap();
+        world.run("backup b.jsonl --any-moment").await.unwrap();
         for (options, cause) in [
             ("a.jsonl --name carts --key ann", "other keys or names keep"),
             (

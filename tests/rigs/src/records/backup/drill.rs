@@ -113,9 +113,7 @@ impl LostCluster {
         let input = if file == "-" { &self.backup } else { "" };
         let line = format!("restore {file} --all --overdue run");
         quorate.pipe(input, &line).await?;
-        quorate
-            .run("backup paused.jsonl --exact --pause-limit 30s")
-            .await?;
+        quorate.run("backup paused.jsonl").await?;
         compare(&quorate, "paused.jsonl", true).await?;
         fs::remove_file(dir.join("paused.jsonl"))?;
         testbed.order(0, Order::Leave).await?;

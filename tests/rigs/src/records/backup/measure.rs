@@ -99,19 +99,7 @@ async fn calls_beside_backups(testbed: &mut Testbed, quorate: &Quorate) -> Outco
         let row = format!("{percent}th percentile of calls during a backup, relative to no backup");
         testbed.figure(row, format!("{ratio:.2}"));
     }
-    let mut pause = 0;
-    let exact = async |it: &mut Testbed| {
-        let backup = back_up(quorate, "backup all.jsonl --exact", keys);
-        let backup = it.during(backup).await??;
-        pause = backup.number_after("held for at most")?;
-        Ok(())
-    };
-    beside(testbed, calls, exact).await?;
-    testbed.figure("Pause of `--exact`", format!("{pause} ms"));
-    testbed.figure(
-        "Calls that fail during backups",
-        failed + testbed.seen.errors.len(),
-    );
+    testbed.figure("Calls that fail during backups", failed);
     Ok(())
 }
 

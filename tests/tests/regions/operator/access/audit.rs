@@ -44,6 +44,13 @@ async fn compare_lines() {
 
     site.run("viewer", "status").await;
     assert_eq!(lines(), [""; 0]);
+    site.run("backup", "backup @all --name purses").await;
+    let of_backup = lines();
+    for name in ["", "global/purses"] {
+        let words = format!(r#"action="backup" name={name:?} result="done""#);
+        let count = of_backup.iter().filter(|it| it.contains(&words)).count();
+        assert_eq!(count, 1, "{of_backup:#?}");
+    }
     for (role, command, words) in [
         (
             "backup",
@@ -52,7 +59,7 @@ async fn compare_lines() {
         ),
         (
             "backup",
-            "backup @all --name purses",
+            "backup @all --name purses --any-moment",
             r#"action="backup" name="global/purses" result="done""#,
         ),
         (

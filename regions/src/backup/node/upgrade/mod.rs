@@ -1,5 +1,6 @@
-//! The pause of an exact backup: brings the actors of this node to rest, and takes (*marks*) the
-//! snapshot of each part, so that all snapshots show one moment (B4).
+//! The pause by which an exact backup gets its moment while nodes of 0.1.4 run (B17). It brings the
+//! actors of this node to rest, and takes (*marks*) the snapshot of each part. The next release
+//! deletes this folder, and the freezes that only the pause uses.
 //!
 //! A *part* is a shard or a singleton. It is *at rest* when none of its handlers or hooks is under
 //! way, and no reply or message waits for a save. The command leads all nodes through these steps:
@@ -20,6 +21,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::NodeBackups;
+use super::holding::busy_actor;
 use super::runs::{CommandRuns, MarkedSnapshot};
 use crate::backup::protocol::{BackupError, BusyActor, PAUSE_MAX, Part, PauseStep};
 use crate::hosting::{BackupSnapshot, HeldData};
@@ -183,15 +185,6 @@ impl Pause {
         self.runs.with(self.run, |it| {
             it.snapshots = snapshots.into_iter().collect();
         })
-    }
-}
-
-/// Describes an actor that keeps a part from coming to rest.
-pub(super) fn busy_actor(part: &Part, data: &HeldData) -> String {
-    let key = data.actors.busy_key();
-    match key.filter(|_| !quorate::host::hides_keys_of(&part.name)) {
-        Some(key) => format!("the key {key:?} of {}", part.name),
-        None => part.name.clone(),
     }
 }
 

@@ -1,5 +1,6 @@
-//! Pauses the cluster for an exact backup, so that all holders take (*mark*) their snapshots at one
-//! moment, at which no handler runs (B4).
+//! Nodes of 0.1.4 keep no journal for a backup. Beside them, the command pauses the cluster, so
+//! that all holders take (*mark*) their snapshots at one moment (B17). The next release deletes
+//! this folder, and the option `--pause-limit`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,10 +8,16 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::holders::{AskedNode, Holders};
-use crate::backup::protocol::{BackupError, BackupRequest, BusyActor, Part, PauseStep};
+use super::arguments::BackupArguments;
+use super::holders::{AskedNode, ClusterData, Holders, SURVEY_TIMEOUT};
+use crate::backup::format::lines::FileHeader;
+use crate::backup::protocol::{BackupError, BackupRequest, BusyActor, PAUSE_MAX, Part, PauseStep};
+use crate::journal::{JournalPage, JournalRequest};
 use crate::os::random;
 use crate::terminal::Printer;
+
+/// The default of `--pause-limit`.
+const PAUSE_LIMIT: Duration = Duration::from_secs(2);
 
 /// The most pauses of one backup.
 const ATTEMPTS_MAX: u32 = 3;
@@ -31,6 +38,59 @@ pub(super) struct PausePlan {
     /// are skipped, because their handlers may be changing actors that are backed up.
     pub(super) parts: BTreeSet<Part>,
     pub(super) limit: Duration,
+}
+
+pub(super) fn pause_limit(text: &str) -> Result<Duration, String> {
+    let limit = humantime::parse_duration(text).map_err(|it| it.to_string())?;
+    (!limit.is_zero() && limit <= PAUSE_MAX)
+        .then_some(limit)
+        .ok_or_else(|| format!("the limit must be above zero, and at most {PAUSE_MAX:?}"))
+}
+
+/// Returns a pause if the operator has asked for one, or a node refuses to keep a journal.
+pub(super) async fn needed_pause(
+    arguments: &BackupArguments,
+    survey: &ClusterData,
+    header: &FileHeader,
+) -> Option<PausePlan> {
+    if arguments.pause_limit.is_none() && !has_old_node(survey).await {
+        return None;
+    }
+    Some(pause_plan(arguments, survey, header))
+}
+
+async fn has_old_node(survey: &ClusterData) -> bool {
+    // A request for a tick that has ended is answered at once.
+    let request = BackupRequest::BackupJournal(JournalRequest {
+        names: BTreeSet::new(),
+        from: Some(0),
+        after: None,
+    });
+    let mut asked = Vec::new();
+    for (node, _) in survey.answers() {
+        asked.push(timeout(SURVEY_TIMEOUT, node.ask::<JournalPage>(&request)));
+    }
+    let answers = join_all(asked).await;
+    (answers.iter()).any(|it| matches!(it, Ok(Err(BackupError::Refused(_)))))
+}
+
+fn pause_plan(arguments: &BackupArguments, survey: &ClusterData, header: &FileHeader) -> PausePlan {
+    let served = survey.answers().flat_map(|(_, it)| &it.names);
+    let running =
+        served.filter(|(name, it)| !it.held.is_empty() && !arguments.selection.skips(name));
+    let names = running
+        .map(|(name, it)| (name, &it.kind))
+        .chain(&header.names);
+    let parts = names.flat_map(|(name, kind)| {
+        (0..kind.parts()).map(|shard| Part {
+            name: name.clone(),
+            shard,
+        })
+    });
+    PausePlan {
+        parts: parts.collect(),
+        limit: arguments.pause_limit.unwrap_or(PAUSE_LIMIT),
+    }
 }
 
 /// Pauses the cluster, and marks the snapshots. Returns the number that identifies the snapshots,
@@ -73,7 +133,7 @@ pub(super) async fn mark(
         };
     }
     Err(format!(
-        "the actors were not all at rest in any of {ATTEMPTS_MAX} pauses of {limit:?}, and have gone on. {failure}. Try again, perhaps with a longer --pause-limit"
+        "the actors were not all at rest in any of {ATTEMPTS_MAX} pauses of {limit:?}, and have gone on. {failure}. Try again, perhaps with a longer --pause-limit, or with --any-moment"
     ))
 }
 

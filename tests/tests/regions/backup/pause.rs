@@ -1,4 +1,5 @@
-//! `--exact` has all actors at one moment or fails, and its pause harms no call (B4).
+//! The pause beside nodes of the previous release gives one moment or fails, and harms no call
+//! (B17). `--pause-limit` asks for it without such nodes.
 
 use quorate_regions::prelude::*;
 use tests::simulate;
@@ -56,7 +57,7 @@ fn actors_that_keep_each_other_busy_come_to_rest_and_go_on() {
         let world = World::alone(till_and_carts).await;
         let (till, bob) = (world.till(), world.cart("bob"));
         till.rally(till.clone(), bob.clone()).await.unwrap();
-        world.run("backup a.jsonl --exact").await.unwrap();
+        world.run("backup a.jsonl --pause-limit 2s").await.unwrap();
         let actors = world.folder.export("a.jsonl").await;
         let [first, second] =
             [0, 1].map(|it| actors[it]["state"]["items"].as_array().unwrap().len());
@@ -88,9 +89,11 @@ fn a_busy_handler_fails_the_backup_with_its_key_and_no_pause_outlasts_its_limit(
         assert!(!world.folder.path("a.jsonl").exists() && world.folder.partial_bytes().is_none());
 
         // This command is dropped in its pause, so it never tells the node to go on.
-        until_held(world.run("backup a.jsonl --exact"), &bob).await;
+        until_held(world.run("backup a.jsonl --pause-limit 2s"), &bob).await;
         add(&bob, 2).await;
-        world.prints("backup a.jsonl", "2 actors").await;
+        world
+            .prints("backup a.jsonl --any-moment", "2 actors")
+            .await;
         world
             .refuses(
                 "backup b.jsonl --exact --pause-limit 60ms --name carts --key bob",
@@ -113,7 +116,7 @@ fn changes_after_the_moment_are_left_out_and_a_change_of_the_holder_fails_the_ba
             add(&changed, item).await;
             add(&cleared, item).await;
         }
-        let backup = world.begin_backup("backup a.jsonl --exact").await;
+        let backup = world.begin_backup("backup a.jsonl --pause-limit 2s").await;
         write(&changed, 30, 1_000).await;
         write(&changed, 5, 0).await;
         cleared.clear().await.unwrap();
@@ -132,7 +135,7 @@ fn changes_after_the_moment_are_left_out_and_a_change_of_the_holder_fails_the_ba
 
         let (whole, backup) = (
             world.folder.read("a.jsonl"),
-            world.begin_backup("backup a.jsonl --exact").await,
+            world.begin_backup("backup a.jsonl --pause-limit 2s").await,
         );
         world.node().restart().await.unwrap();
         let why = backup.await.unwrap_err();
