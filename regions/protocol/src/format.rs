@@ -1,6 +1,6 @@
 //! The version in front of every value that nodes write to disk and send to each other.
 //!
-//! A build can decode all versions since 1, because stored data never expires. A region writes the
+//! A build can decode all versions since 1, because stored data never expires. A cluster writes the
 //! newest version that all its nodes know, and at least [`FormatVersion::BASELINE`]. The page
 //! `docs/operate/upgrades.md` has the rules.
 //!
@@ -35,7 +35,7 @@ impl FormatVersion {
     /// The newest version of the previous release. Each replica writes at least this version.
     pub const BASELINE: Self = Self(6);
     /// The newest version of this release.
-    const NEWEST: Self = Self(6);
+    pub const NEWEST: Self = Self(7);
 
     /// Returns the newest version that this build reads and writes.
     pub fn newest() -> Self {

@@ -300,7 +300,7 @@ impl Will {
     /// Writes the will atomically, readable for this user only.
     fn write(&self, path: &Path) -> io::Result<()> {
         use std::io::Write;
-        let bytes = format::encode(FormatVersion::newest(), self).map_err(io::Error::other)?;
+        let bytes = format::encode(FormatVersion::BASELINE, self).map_err(io::Error::other)?;
         let new = path.with_extension("new");
         private_file::create(&new)?.write_all(&bytes)?;
         fs::rename(new, path)

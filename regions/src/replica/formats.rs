@@ -1,8 +1,8 @@
-//! The format version that a replica writes, and when its region changes to a newer one.
+//! The format version that a replica writes, and the version that its whole region knows.
 //!
-//! The leader changes to a version as soon as every voter, and each learner that answers, has
-//! reported that it knows that version. The other replicas follow when they receive a message in
-//! that version.
+//! The leader learns from each answer which version a replica knows. A node makes its replica
+//! change when [all regions know](crate::report::agreed_format) a newer version. The other replicas
+//! follow when they receive a message in that version.
 
 use std::collections::BTreeMap;
 
@@ -39,6 +39,10 @@ impl Formats {
         self.state.lock().written
     }
 
+    pub(super) fn is_newest(&self) -> bool {
+        self.written() == FormatVersion::newest()
+    }
+
     /// Raises the written version to `version`, for example when a message in that version arrives.
     pub(super) fn follow(&self, version: FormatVersion) {
         let mut state = self.state.lock();
@@ -55,24 +59,19 @@ impl Formats {
         self.state.lock().known.remove(&id);
     }
 
-    /// Changes to the newest version, up to `newest`, that all `other_voters` and all answering
-    /// learners know. Only the leader calls this. Returns the version if it has changed.
-    pub(super) fn change(
+    /// Returns the newest version, up to `newest`, that all `other_voters` and all answering
+    /// learners know. Only the leader calls this.
+    pub(super) fn common(
         &self,
         newest: FormatVersion,
         mut other_voters: impl Iterator<Item = RaftId>,
-    ) -> Option<FormatVersion> {
-        let mut state = self.state.lock();
-        let common = state
-            .known
-            .values()
-            .copied()
-            .fold(newest, FormatVersion::min);
-        if common > state.written && other_voters.all(|id| state.known.contains_key(&id)) {
-            state.written = common;
-            return Some(common);
+    ) -> FormatVersion {
+        let state = self.state.lock();
+        if !other_voters.all(|id| state.known.contains_key(&id)) {
+            return state.written;
         }
-        None
+        let known = state.known.values().copied();
+        known.fold(newest, FormatVersion::min).max(state.written)
     }
 }
 
@@ -81,24 +80,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_leader_changes_when_all_that_answer_and_all_voters_know_the_version() {
+    fn a_region_knows_a_version_when_all_that_answer_and_all_voters_know_it() {
         let (old, new) = (FormatVersion::BASELINE, FormatVersion::next());
         let formats = Formats::new(old);
-        let change = || formats.change(new, [RaftId(2), RaftId(3)].into_iter());
+        let common = || formats.common(new, [RaftId(2), RaftId(3)].into_iter());
         formats.note(RaftId(2), new);
-        assert_eq!(change(), None, "a voter has not answered");
+        assert_eq!(common(), old, "a voter has not answered");
         formats.note(RaftId(3), new);
         formats.note(RaftId(4), old);
-        assert_eq!(change(), None, "a learner has an older release");
+        assert_eq!(common(), old, "a learner has an older release");
         formats.note(RaftId(4), new);
         formats.forget(RaftId(3));
-        assert_eq!(
-            change(),
-            None,
-            "a voter may have gone back to an older release"
-        );
+        assert_eq!(common(), old, "a voter may have gone back");
         formats.note(RaftId(3), new);
-        assert_eq!((change(), formats.written()), (Some(new), new));
-        assert_eq!(change(), None, "it changes once");
+        assert_eq!((common(), formats.written()), (new, old));
     }
 }

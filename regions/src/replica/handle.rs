@@ -227,7 +227,7 @@ impl Replica {
             id,
             records: RecordQueue::start(raft.clone(), Arc::clone(&rpc_server), &mut tasks),
             rpc_server,
-            proposals: ProposalQueue::start(raft.clone(), Arc::clone(formats), &timing),
+            proposals: ProposalQueue::start(raft.clone(), &timing),
             status,
             raft,
             network,
@@ -351,10 +351,30 @@ impl Replica {
     }
 
     /// Returns the format version that this replica writes.
-    ///
-    /// A region changes to a newer one when all of its voters know it.
     pub fn format_version(&self) -> FormatVersion {
         self.inner.writer.formats().written()
+    }
+
+    pub(crate) fn writes_newest_format(&self) -> bool {
+        self.inner.writer.formats().is_newest()
+    }
+
+    /// Returns the newest format version of which this replica can tell that its whole region knows
+    /// it. Only the leader can tell of a version that is not written yet.
+    pub(crate) fn region_format(&self) -> FormatVersion {
+        if self.check_leads().is_err() {
+            return self.format_version();
+        }
+        let metrics = self.inner.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let voters = metrics.membership_config.membership().voter_ids();
+        let others = voters.filter(|id| *id != metrics.id);
+        (self.inner.writer.formats()).common(FormatVersion::newest(), others)
+    }
+
+    /// Makes this replica, and with it its region, write at least this format version.
+    pub(crate) fn change_format(&self, version: FormatVersion) {
+        self.inner.writer.formats().follow(version);
     }
 
     /// Returns the number of entries in this replica's log that it has not applied yet.

@@ -215,7 +215,7 @@ async fn a_vote_counts_only_when_it_is_on_disk() {
 
 #[tokio::test]
 async fn a_data_directory_of_an_unknown_format_version_is_refused() {
-    for other in [0, 7] {
+    for other in [0, 8] {
         let home = tempfile::tempdir().expect("a temporary directory");
         let dir = DataDir::open(home.path(), owner()).expect("an empty directory opens");
         let (_, _, writer) = dir.into_parts();

@@ -7,6 +7,7 @@
 //!   sentences and logs them.
 //! - `waiting`: the effects, durable messages and index changes that are saved but not finished.
 //! - `access_rules`: the nodes whose access files differ.
+//! - `formats`: the format version that all regions know.
 //! - `unregistered`: the stored data whose name no node runs.
 //! - `view`: the events between two views; `trust`: problems with certificates.
 //! - `history`: the moves of each singleton and their causes; `hand_off`: the target and the result
@@ -17,6 +18,7 @@
 
 mod access_rules;
 mod actor_problems;
+mod formats;
 mod hand_off;
 mod history;
 mod lateness;
@@ -40,6 +42,7 @@ pub(crate) use access_rules::{absent_revocations, other_rules};
 pub(crate) use actor_problems::{ActorProblem, Finding, LATE_AFTER, ProblemTable};
 #[cfg(feature = "workflows")]
 pub(crate) use actor_problems::{OVERDUE_CALL, STALLED_WORKFLOW};
+pub(crate) use formats::{MemberFormats, agreed_format};
 pub use hand_off::{HandOffError, HandOffTarget, HandedOff};
 pub(crate) use history::{History, NewHolder};
 pub use history::{MOVES_MAX, Move, MoveCause};

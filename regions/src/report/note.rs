@@ -11,6 +11,8 @@ use crate::format::{self, FormatVersion};
 use crate::id::{MemberName, hash};
 use crate::upgrade;
 
+use super::formats::MemberFormats;
+
 /// The maximum number of problems that a node publishes. `PROBLEM_BYTES_MAX` limits the text of
 /// each.
 const PROBLEMS_MAX: usize = 4;
@@ -22,7 +24,7 @@ const PROBLEM_BYTES_MAX: usize = 400;
 const RULES_AT: usize = COMMON_SECTIONS.len();
 const REVOCATIONS_AT: usize = RULES_AT + 1;
 /// The position of the count of names that the node's program can run. A digest of each of those
-/// names follows the count.
+/// names follows the count, and then the two numbers of the [`MemberFormats`].
 const HOSTED_AT: usize = REVOCATIONS_AT + 1;
 /// The most digests of names in a note. A node with more names lists none, and other nodes then
 /// assume that it can run every name.
@@ -72,6 +74,37 @@ impl MemberNote {
             )
         });
         listed.is_none_or(|digests| digests.contains(&name_digest(name)))
+    }
+
+    /// Returns the formats of the node; `None` if its release publishes none.
+    pub(crate) fn formats(&self) -> Option<MemberFormats> {
+        let [written, of_region, ..] = *self.settings.get(self.formats_at()?..)? else {
+            return None;
+        };
+        let version = |number| FormatVersion::common(u16::try_from(number).unwrap_or(u16::MAX));
+        Some(MemberFormats {
+            written: version(written),
+            of_region: version(of_region),
+        })
+    }
+
+    /// Replaces the formats of a note that has its names. Returns whether they have changed.
+    pub(crate) fn set_formats(&mut self, formats: MemberFormats) -> bool {
+        let Some(at) = self
+            .formats_at()
+            .filter(|_| self.formats() != Some(formats))
+        else {
+            return false;
+        };
+        self.settings.truncate(at);
+        let versions = [formats.written, formats.of_region];
+        (self.settings).extend(versions.map(|it| u64::from(it.number())));
+        true
+    }
+
+    fn formats_at(&self) -> Option<usize> {
+        let count = usize::try_from(*self.settings.get(HOSTED_AT)?).ok()?;
+        Some(HOSTED_AT + 1 + if count <= HOSTED_MAX { count } else { 0 })
     }
 
     /// Returns the node's access rules.
@@ -179,6 +212,13 @@ mod tests {
         };
         let mut full = full.with_hosted(&(0..HOSTED_MAX).map(|it| it.to_string()).collect());
         full.set_access(AccessRules::File(u64::MAX), u64::MAX);
+        assert_eq!(full.formats(), None);
+        let formats = MemberFormats {
+            written: FormatVersion::BASELINE,
+            of_region: FormatVersion::NEWEST,
+        };
+        assert!(full.set_formats(formats) && !full.set_formats(formats));
+        assert_eq!(full.formats(), Some(formats));
         assert!(full.may_host("7") && !full.may_host("x"));
         assert!(full.to_bytes().len() < crate::lease::RECORD_BYTES_MAX / 2);
     }

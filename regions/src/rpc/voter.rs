@@ -399,7 +399,8 @@ async fn answer(
     relay: bool,
     timeout: Duration,
 ) -> LeaseReply {
-    if (relay || replica.check_leads().is_ok()) && upgrade::bars(version, requests) {
+    let answers_itself = relay || replica.check_leads().is_ok();
+    if answers_itself && upgrade::bars(version, replica.format_version(), requests) {
         // Only an `Answer` tells the sender the newer format version (K14).
         return encoded(replica, version, &vec![None::<Answer>; requests.len()]);
     }

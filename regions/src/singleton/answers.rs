@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::hosting::START_MAX;
-use crate::id::{Epoch, HostPort, MemberName, RegionName, ResourceId};
+use crate::id::{ConfigVersion, Epoch, HostPort, MemberName, RegionName, ResourceId};
 use crate::lease::Time;
 use crate::placement::{Campaign, address};
 use crate::report::{
@@ -179,6 +179,18 @@ impl<'a> Answers<'a> {
             Some((address(record)?, digest))
         });
         digests.collect()
+    }
+
+    /// Returns each region with the notes of its live members; `None` before the cluster has formed.
+    pub(super) fn notes(&self) -> Option<BTreeMap<&RegionName, Vec<MemberNote>>> {
+        let set = Some(self.cx.region_set()).filter(|it| it.version >= ConfigVersion::FIRST)?;
+        let regions = set.regions.keys().map(|region| {
+            let members = self.around.members().live(self.cx.now(), region);
+            let records = members.filter_map(|it| it.record.as_ref());
+            let notes = records.map(|it| MemberNote::from_bytes(&it.opaque));
+            (region, notes.collect())
+        });
+        Some(regions.collect())
     }
 
     /// Returns a sentence for each name that has not run for too long, or whose saved state is

@@ -44,6 +44,9 @@ use super::saves::Saves;
 use super::surroundings::{NodeFacts, Surroundings};
 use super::trying::Trying;
 
+/// The time between two requests for the member tables, while a new cluster waits for them.
+const NOTES_PAUSE: Duration = Duration::from_millis(50);
+
 /// The manager of one process.
 pub(crate) struct SingletonManager {
     cx: ManagerContext,
@@ -138,6 +141,8 @@ impl SingletonManager {
                 self.membership.set_problems(now, problems);
             }
             ManagerInput::Access(rules, digest) => self.membership.set_access(now, rules, digest),
+            ManagerInput::AwaitsNotes => around.refresh_soon(now.after(NOTES_PAUSE)),
+            ManagerInput::Formats(formats) => self.membership.set_formats(now, formats),
             ManagerInput::Lease(resource, epoch, event) => {
                 self.handle_lease(resource, epoch, event);
             }

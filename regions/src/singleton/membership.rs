@@ -7,7 +7,7 @@
 use crate::access::AccessRules;
 use crate::id::{Epoch, name_of};
 use crate::lease::{MemberRecord, Outcome, Reply, RequestKind, Time};
-use crate::report::MemberNote;
+use crate::report::{MemberFormats, MemberNote};
 
 use super::context::ManagerContext;
 use super::request_queue::Requester;
@@ -55,6 +55,12 @@ impl OwnMembership {
     /// Publishes this node's access rules, and the digest of the revocations that it knows.
     pub(super) fn set_access(&mut self, now: Time, rules: AccessRules, revocations: u64) {
         if self.note.set_access(rules, revocations) {
+            self.record_changed(now);
+        }
+    }
+
+    pub(super) fn set_formats(&mut self, now: Time, formats: MemberFormats) {
+        if self.note.set_formats(formats) {
             self.record_changed(now);
         }
     }

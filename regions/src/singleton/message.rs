@@ -10,7 +10,7 @@ use crate::config::Overrun;
 use crate::hosting::Shapes;
 use crate::id::{Epoch, HostPort, MemberName, ProcessId, RegionName, ResourceId, Scope};
 use crate::lease::{Answer, RegionSet, ValidityPeriod};
-use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
+use crate::report::{HandOffError, HandOffTarget, HandedOff, MemberFormats, MoveCause};
 
 use super::request_queue::{Receipt, RegionCall};
 use super::search::TargetSearch;
@@ -35,6 +35,10 @@ pub(crate) enum ManagerInput {
     Inspected(Vec<String>),
     /// This node has these access rules, and its table of revoked credentials has this digest.
     Access(AccessRules, u64),
+    /// This node's replica writes and knows these formats.
+    Formats(MemberFormats),
+    /// A new cluster waits for the notes of all regions, to choose its first format.
+    AwaitsNotes,
     /// An event of the lease with this epoch, on this node or on another.
     Lease(ResourceId, Epoch, LeaseEvent),
     /// A search for the target of a move has ended, with this target or with none.

@@ -58,7 +58,7 @@ mod trying;
 pub(crate) use driver::MOVE_TIMEOUT;
 pub use driver::Readiness;
 pub(crate) use driver::{
-    DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, ListedMember,
+    DIRECTORY, Directory, EVENTS_MAX, Event, FormatChange, HostedActors, Inspection, ListedMember,
     MANAGER_ENDPOINT, ManagerDriver, ManagerEndpoint, NodeCalls, NodeWatches, RegisteredResource,
 };
 pub(crate) use manager::SingletonManager;

@@ -234,9 +234,9 @@ impl Surroundings {
         self.refresh_at
     }
 
-    /// Makes the manager's next `handle_timeout` ask for the member tables.
-    pub(super) fn refresh_soon(&mut self, now: Time) {
-        self.refresh_at = now;
+    /// Makes the manager ask for the member tables at this time, or earlier.
+    pub(super) fn refresh_soon(&mut self, at: Time) {
+        self.refresh_at = self.refresh_at.min(at);
     }
 
     /// Asks each region for its member table, if the next request is due now or in at most

@@ -22,9 +22,16 @@ use crate::lease::{Request, RequestKind};
 const WAY_OUT: &str = "Quorate 0.1.5 runs only beside 0.1.4. Upgrade all nodes to 0.1.4 first, or \
                        stop all nodes and then start them with the new release";
 
-/// Returns whether a message must be refused because its sender may be older than 0.1.4, and so
-/// could not handle the data of an actor (K18). A node of 0.1.4 repeats it in the baseline.
-pub(crate) fn bars(version: FormatVersion, requests: &[Request]) -> bool {
+/// Returns whether a node whose replica writes this format may store and send what 0.1.4 would
+/// misread (K21). The result never becomes false again.
+pub(crate) fn is_complete(written: FormatVersion) -> bool {
+    written > FormatVersion::BASELINE
+}
+
+/// Returns whether a message must be refused because its sender may not know the format that is
+/// `written`, and so could not handle the data of an actor (K18). A node that knows the format
+/// repeats the message in it.
+pub(crate) fn bars(version: FormatVersion, written: FormatVersion, requests: &[Request]) -> bool {
     let wants_an_actor = |request: &Request| match &request.kind {
         RequestKind::Prepare { resource, .. }
         | RequestKind::Accept { resource, .. }
@@ -32,7 +39,7 @@ pub(crate) fn bars(version: FormatVersion, requests: &[Request]) -> bool {
         RequestKind::Renew => true,
         _ => false,
     };
-    version < FormatVersion::BASELINE && requests.iter().any(wants_an_actor)
+    version < written && requests.iter().any(wants_an_actor)
 }
 
 /// Returns the reason why a voter could not decode this message, if it must be too old.
@@ -62,7 +69,7 @@ mod tests {
 
     #[test]
     fn a_message_in_an_old_format_wins_and_keeps_no_lease_of_an_actor() {
-        let is_barred = |version, kind| {
+        let is_barred = |version, written, kind| {
             let (config, group) = (ConfigVersion::FIRST, RaftGroupId(1));
             let request = Request {
                 binding: Binding { config, group },
@@ -70,17 +77,19 @@ mod tests {
                 seq: Seq(1),
                 kind,
             };
-            bars(version, &[request])
+            bars(version, written, &[request])
         };
         let prepare = RequestKind::Prepare {
             resource: ResourceId::global("tickets".parse().unwrap()),
             ballot: Ballot(1),
         };
+        let (old, new) = (FormatVersion::BASELINE, FormatVersion::NEWEST);
         for kind in [prepare, RequestKind::Renew] {
-            assert!(is_barred(FormatVersion::PAGES, kind.clone()));
-            assert!(!is_barred(FormatVersion::BASELINE, kind));
+            assert!(is_barred(FormatVersion::PAGES, old, kind.clone()));
+            assert!(!is_barred(old, old, kind.clone()));
+            assert!(is_barred(old, new, kind));
         }
-        assert!(!is_barred(FormatVersion::OLDEST, RequestKind::Members));
+        assert!(!is_barred(FormatVersion::OLDEST, new, RequestKind::Members));
     }
 
     #[test]

@@ -116,7 +116,7 @@ impl Replica {
         match server.open_relayed(bytes) {
             (version, Ok(Relayed::Lease(request))) => {
                 let mut answer = None;
-                if !upgrade::bars(version, slice::from_ref(&request)) {
+                if !upgrade::bars(version, self.format_version(), slice::from_ref(&request)) {
                     answer = self.handle_request(&request, RELAY_TIMEOUT).await.ok();
                 }
                 server.encode(version, Ok(answer))

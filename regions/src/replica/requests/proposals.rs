@@ -18,7 +18,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 use quorate::host::erased;
@@ -29,7 +28,6 @@ use tokio::time::{Instant, timeout_at};
 use crate::format::{self, FormatVersion};
 use crate::lease::{OPS_MAX, Op, OpKind, Outcome, STATE_BYTES_MAX};
 use crate::replica::error::ProposeError;
-use crate::replica::formats::Formats;
 use crate::replica::handle::stop_cause;
 use crate::replica::raft::{Batch, Raft, Types, quietly};
 use crate::replica::settings::RaftTiming;
@@ -74,13 +72,9 @@ pub(in crate::replica) struct ProposalQueue {
 
 impl ProposalQueue {
     /// Starts the submitting task. It ends when all clones of the queue are dropped.
-    pub(in crate::replica) fn start(
-        raft: Raft,
-        formats: Arc<Formats>,
-        timing: &RaftTiming,
-    ) -> Self {
+    pub(in crate::replica) fn start(raft: Raft, timing: &RaftTiming) -> Self {
         let (queue, waiting) = mpsc::channel(PROPOSALS_MAX);
-        tokio::spawn(erased(submit_all(raft, formats, waiting, *timing)));
+        tokio::spawn(erased(submit_all(raft, waiting, *timing)));
         Self { queue }
     }
 
@@ -130,12 +124,7 @@ fn claim(claimed: &AtomicBool) -> bool {
     !claimed.swap(true, Ordering::AcqRel)
 }
 
-async fn submit_all(
-    raft: Raft,
-    formats: Arc<Formats>,
-    mut waiting: mpsc::Receiver<Proposal>,
-    timing: RaftTiming,
-) {
+async fn submit_all(raft: Raft, mut waiting: mpsc::Receiver<Proposal>, timing: RaftTiming) {
     // The Raft term, and when this task first saw it.
     let (mut term, mut elected_at) = (0, Instant::now());
     let mut in_flight = JoinSet::new();
@@ -163,27 +152,8 @@ async fn submit_all(
         let (batch, left) = next_batch(gathered, &mut waiting);
         held_back = left;
         if !batch.is_empty() {
-            change_format(&raft, &formats);
             in_flight.spawn(erased(submit(raft.clone(), batch)));
         }
-    }
-}
-
-/// Changes to the newest format version that the whole region knows, if this replica leads.
-fn change_format(raft: &Raft, formats: &Formats) {
-    let metrics = raft.metrics();
-    let metrics = metrics.borrow_watched();
-    if metrics.state != ServerState::Leader {
-        return;
-    }
-    let voters = metrics.membership_config.membership().voter_ids();
-    if let Some(version) = formats.change(
-        FormatVersion::newest(),
-        voters.filter(|id| *id != metrics.id),
-    ) {
-        tracing::info!(
-            "all nodes of this region know format version {version}: the region writes it from now on, and a node with an older release cannot take part"
-        );
     }
 }
 

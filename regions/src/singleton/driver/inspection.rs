@@ -28,6 +28,7 @@ use crate::singleton::answers::Answers;
 use crate::singleton::message::ManagerInput;
 
 use super::calls::NodeCalls;
+use super::format_change::{FormatChange, formats_of};
 use super::revocations::RevocationExchange;
 
 /// The values that the driver shares with the rest of its node.
@@ -40,6 +41,7 @@ pub(crate) struct NodeWatches {
     pub(crate) names: Vec<NamedRecords>,
     pub(crate) records: QuorumStore,
     pub(crate) gates: Vec<Arc<Gate>>,
+    pub(crate) format: FormatChange,
     pub(crate) starts: Arc<StartNotes>,
     pub(crate) clock: ClusterTime,
     pub(crate) journal: Arc<NodeJournal>,
@@ -131,6 +133,21 @@ impl Inspection {
         ManagerInput::Access(access.rules(), access.revocations().digest)
     }
 
+    /// Returns what the manager must know about the formats.
+    pub(super) fn formats(&self) -> impl Iterator<Item = ManagerInput> + use<> {
+        let own = self.node.disk.replica.borrow().as_ref().map(formats_of);
+        let awaits = self.node.format.awaits_notes();
+        let awaits = awaits.then_some(ManagerInput::AwaitsNotes);
+        own.map(ManagerInput::Formats).into_iter().chain(awaits)
+    }
+
+    pub(super) fn review_format(&mut self, now: Time, answers: &Answers<'_>) {
+        let replica = self.node.disk.replica.borrow().clone();
+        if let Some(replica) = replica {
+            (self.node.format).review((now, self.term), &replica, answers);
+        }
+    }
+
     /// Returns the encoded table of revocations.
     pub(super) fn revocations(&self) -> Vec<u8> {
         self.node.access.revocations().bytes.clone()
@@ -144,7 +161,7 @@ impl Inspection {
         publish(&self.node.rejection, self.trust.rejection());
         publish(
             &self.node.joined,
-            is_member && self.trust.allows_readiness(),
+            is_member && self.trust.allows_readiness() && self.node.format.is_chosen(),
         );
     }
 

@@ -7,6 +7,7 @@
 //! - `run`: the loop; `event` lists its inputs.
 //! - `actors`: commands about actors and refs; `calls`: commands that reach regions and nodes.
 //! - `inspection`: the facts that only the driver sees, and those that it tells the program.
+//! - `format_change`: changes to a newer format when all nodes know it.
 //! - `revocations`: fetches the revoked credentials that other nodes know.
 //! - `readiness`: the answer to a readiness probe.
 //! - `endpoint`: the actor that the managers of other nodes call.
@@ -17,6 +18,7 @@ mod calls;
 mod directory;
 mod endpoint;
 mod event;
+mod format_change;
 mod inspection;
 mod readiness;
 mod revocations;
@@ -29,6 +31,7 @@ pub(crate) use calls::NodeCalls;
 pub(crate) use directory::{DIRECTORY, Directory, ListedMember};
 pub(crate) use endpoint::{MANAGER_ENDPOINT, ManagerEndpoint};
 pub(crate) use event::{EVENTS_MAX, Event};
+pub(crate) use format_change::FormatChange;
 pub(crate) use inspection::{Inspection, NodeWatches};
 pub use readiness::Readiness;
 pub(crate) use run::ManagerDriver;

@@ -101,6 +101,7 @@ impl ManagerDriver {
                 }
                 ManagerCommand::PublishView => {
                     let answers = self.manager.answers(now);
+                    self.inspection.review_format(now, &answers);
                     self.inspection.publish_view(&answers);
                     self.inspection.exchange_revocations(&answers, calls);
                 }
@@ -111,6 +112,9 @@ impl ManagerDriver {
                     problems.extend(self.inspection.unregistered(now, &answers));
                     self.manager.handle(now, ManagerInput::Inspected(problems));
                     self.manager.handle(now, self.inspection.access());
+                    for input in self.inspection.formats() {
+                        self.manager.handle(now, input);
+                    }
                     self.pass_region_set(now);
                 }
                 ManagerCommand::Exit => return false,

@@ -91,15 +91,32 @@ impl Node {
 
     /// Returns the output of `quorate status`.
     pub(crate) async fn status(&self) -> String {
+        self.command("status").await
+    }
+
+    async fn command(&self, command: &str) -> String {
         let line = [
             "quorate".into(),
             "--config".into(),
             (&self.file).into(),
-            "status".into(),
+            command.into(),
         ];
         let mut output = Vec::new();
         cli::run(line, &mut output, false).await;
         String::from_utf8_lossy(&output).into_owned()
+    }
+
+    /// Waits until `quorate nodes` shows this format for each node.
+    pub(crate) async fn until_all_write(&self, format: u16) {
+        let format = format.to_string();
+        let is_written = async || {
+            let table = self.command("nodes").await;
+            let rows = table.lines().filter(|it| it.starts_with('r'));
+            let formats = rows.filter_map(|it| it.split_whitespace().nth(3));
+            formats.filter(|it| *it == format).count() == NODES
+        };
+        let changed = timeout(PATIENCE, async { while !is_written().await {} }).await;
+        assert!(changed.is_ok(), "{}", self.command("nodes").await);
     }
 
     /// Returns whether the process has finished a round.

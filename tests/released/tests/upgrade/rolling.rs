@@ -1,5 +1,5 @@
-//! Upgrades clusters of 0.1.4 node by node and back, while all nodes work. A `once` call that
-//! fails ends its node, and so does a save that is lost.
+//! Upgrades clusters of 0.1.4 node by node, goes back, and upgrades them for good, while all nodes
+//! work. A `once` call that fails ends its node, and so does a save that is lost.
 
 use std::path::Path;
 
@@ -50,7 +50,7 @@ async fn a_region_with_a_node_without_records_is_upgraded_and_goes_back() {
     upgrade_and_go_back("released_shop", start, all_work).await;
 }
 
-/// Replaces all nodes twice, and runs `work` after each replacement.
+/// Upgrades all nodes but one, takes that back, and upgrades all. Runs `work` after each step.
 async fn upgrade_and_go_back(
     program: &str,
     start: impl Fn(&Path, usize, &str) -> Node,
@@ -62,17 +62,26 @@ async fn upgrade_and_go_back(
     all_work(&mut nodes).await;
 
     let (leave, crash) = (Signal::TERM, Signal::KILL);
-    for program in [&new, &old] {
-        for (number, end) in [(0, leave), (1, leave), (2, crash)] {
-            nodes[number].end(end).await;
-            if end == crash {
-                // Waits for the fail-over, which a quick start would spare the other nodes.
-                nodes[0].work(NODES - 1).await;
-            }
-            nodes[number].start(program);
-            work(&mut nodes).await;
+    let steps = [
+        (1, leave, &new),
+        (2, crash, &new),
+        (1, leave, &old),
+        (2, crash, &old),
+        (0, leave, &new),
+        (1, leave, &new),
+        (2, crash, &new),
+    ];
+    for (number, end, program) in steps {
+        nodes[number].end(end).await;
+        if end == crash {
+            // Waits for the fail-over, which a quick start would spare the other nodes.
+            nodes[0].work(NODES - 1).await;
         }
+        nodes[number].start(program);
+        work(&mut nodes).await;
     }
+    nodes[0].until_all_write(7).await;
+    all_work(&mut nodes).await;
     // The next cluster has the same addresses, so all processes must have ended.
     for mut node in nodes {
         node.end(Signal::KILL).await;

@@ -38,7 +38,7 @@ fn each_node_is_listed_with_its_release_format_weight_records_and_shards() {
         let (exit, output) = ask(voter, "nodes").await;
         let release = env!("CARGO_PKG_VERSION");
         let expected = format!(
-            "east/n0\tleader\t{release}\t6\t0\tyes\t0\neast/n1\tlearner\t{release}\t6\t300\tno\t64\n"
+            "east/n0\tleader\t{release}\t7\t0\tyes\t0\neast/n1\tlearner\t{release}\t7\t300\tno\t64\n"
         );
         assert_eq!((exit, output), (Exit::Well, expected));
         Ok(())

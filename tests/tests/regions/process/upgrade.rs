@@ -122,7 +122,7 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
 
     let mut nodes = [0, 1, 2].map(|node| Some(Node::start(&config(node), false)));
     for node in nodes.iter_mut().flatten() {
-        assert_eq!(node.next_format().await, "6");
+        assert_eq!(node.next_format().await, "7");
     }
     let own = Config::parse(&config(0), "test.toml").expect("the configuration is good");
     let client = Client::connect(own).await.expect("a node answers");
@@ -133,18 +133,18 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
     for node in [0, 1, 2] {
         let old = nodes[node].take().expect("each node is upgraded once");
         let formats = old.leave().await;
-        assert!(formats.iter().all(|it| it == "6"), "{formats:?}");
+        assert!(formats.iter().all(|it| it == "7"), "{formats:?}");
         let mut new = Node::start(&config(node), true);
         let is_last = node == 2;
         if !is_last {
-            assert_eq!(new.next_format().await, "6");
+            assert_eq!(new.next_format().await, "7");
         }
         call().await.expect("the singleton runs on");
         nodes[node] = Some(new);
     }
     for node in nodes.iter_mut().flatten() {
         // The last node may start before or after the change.
-        while node.next_format().await != "8" {}
+        while node.next_format().await != "9" {}
     }
     call().await.expect("the singleton runs on");
 
@@ -154,7 +154,7 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
     let (status, errors) = old.0.ended().await;
     assert!(!status.success());
     assert!(
-        errors.contains("has values of format version 8, and this release reads 1 to 6"),
+        errors.contains("has values of format version 9, and this release reads 1 to 7"),
         "{errors}"
     );
     call().await.expect("two nodes are a majority");

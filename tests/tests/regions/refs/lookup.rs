@@ -34,8 +34,11 @@ fn a_named_actor_of_any_node_is_found() {
             .await
             .expect("it runs");
 
-        let members = known_members(&east).await;
-        assert_eq!(known_members(&west).await, members);
+        let members = until("both list the same members", async || {
+            let members = known_members(&east).await;
+            (known_members(&west).await == members).then_some(members)
+        })
+        .await;
         let names: Vec<_> = members
             .iter()
             .map(|member| format!("{}/{}", member.region, member.node))

@@ -10,7 +10,7 @@ use quorate::host::erased;
 use tokio::sync::mpsc;
 
 use crate::persistence::Gate;
-use crate::singleton::{Event, ManagerInput, RegisteredResource};
+use crate::singleton::{Event, FormatChange, ManagerInput, RegisteredResource};
 
 pub(super) use self::data_dir::check_data_dir;
 use super::NodeRuntime;
@@ -20,6 +20,7 @@ impl NodeRuntime {
     pub(super) fn open_gates(
         &self,
         singletons: &[RegisteredResource],
+        format: &FormatChange,
         manager: &mpsc::Sender<Event>,
     ) -> Vec<Arc<Gate>> {
         let stored = singletons.iter().filter(|it| it.host.needs_store());
@@ -31,8 +32,10 @@ impl NodeRuntime {
             let gate = Arc::new(Gate::new(self.stores.regions.clone(), resource.clone()));
             gates.push(Arc::clone(&gate));
             let (opened, manager) = (ManagerInput::GateOpened(scope.clone()), manager.clone());
+            let format = format.until_chosen();
             self.lease_thread.handle().spawn(erased(async move {
                 gate.open().await;
+                format.await;
                 drop(manager.send(Event::Input(opened)).await);
             }));
         }
