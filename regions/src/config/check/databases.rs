@@ -178,7 +178,9 @@ impl DatabaseCheck {
         // All names that use a place share the archive of that place, so they must confine the
         // place to the same regions.
         let mut others = self.settings.confined.iter();
-        if let Some((name, other)) = others.find(|(_, it)| it.place == *place && *it != new) {
+        if let Some((name, other)) =
+            others.find(|(_, it)| it.place == *place && it.confinement != *confinement)
+        {
             field.report(conflict(
                 format!("{name} confines the place {place} to {}", other.confinement),
                 "databases with the same `regions`, or another name for the place",

@@ -66,6 +66,14 @@ fn each_mistake_with_databases_gets_its_cause() {
 }
 
 #[test]
+fn two_names_can_share_a_confined_place() {
+    let section = &FILE[FILE.find("[singletons.patients]").expect("a section")..];
+    let section = section.split("\n[").next().expect("a section");
+    let file = format!("{FILE}\n{}", section.replace("patients", "visits"));
+    Config::parse(&file, "file").expect("it is valid");
+}
+
+#[test]
 fn variables_set_the_keys_of_databases() {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, FILE).expect("a file");
