@@ -26,6 +26,9 @@ pub(super) fn amounts(printer: &mut Printer<'_>, records: &JsonRecords) {
             .iter()
             .map(|(store, count)| format!("{store} ({count})"))
             .collect();
+        if it.moving_shards > 0 {
+            notes.push(format!("shards still moving: {}", it.moving_shards));
+        }
         if it.undeliverable > 0 {
             notes.push(format!(
                 "{} reminders cannot be delivered",

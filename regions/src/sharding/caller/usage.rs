@@ -17,10 +17,13 @@ use super::records::NamedRecords;
 pub(crate) struct NameUsage {
     /// The stores that take saves. During a move there are two.
     pub(crate) stores: BTreeSet<StoreKind>,
-    /// The number of shards that save in each store. Empty unless a named database is among the
-    /// stores.
+    /// The number of shards in each store. A shard counts in its old store until all its records
+    /// are copied. Empty unless a named database is among the stores.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) shards: BTreeMap<String, u64>,
+    /// The shards whose move has not finished.
+    #[serde(default)]
+    pub(crate) moving_shards: u64,
     pub(crate) records: u64,
     pub(crate) bytes: u64,
     /// The keys with a reminder.
@@ -39,16 +42,14 @@ impl NamedRecords {
     /// Asks the holder and the nearest copy of each shard, each for `timeout` at most.
     pub(crate) async fn usage(&self, timeout: Duration) -> NameUsage {
         let (storages, mut sum) = (self.storage(timeout).await, NameUsage::default());
-        let stores: Vec<_> = storages
-            .iter()
-            .flatten()
-            .filter_map(|it| it.store.clone())
-            .collect();
-        if stores.iter().any(StoreName::is_named) {
-            for store in stores {
+        let known = || storages.iter().flatten();
+        let is_named = |store: &Option<StoreName>| store.as_ref().is_some_and(StoreName::is_named);
+        if known().any(|it| is_named(&it.store) || is_named(&it.source)) {
+            for store in known().filter_map(|it| it.source.as_ref().or(it.store.as_ref())) {
                 *sum.shards.entry(store.to_string()).or_default() += 1;
             }
         }
+        sum.moving_shards = known().filter(|it| it.is_moving).count() as u64;
         let shards = storages
             .into_iter()
             .enumerate()
