@@ -10,7 +10,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate::durable::SaveError;
 use quorate::host::Mutex;
 
-use super::lifetime::{after_first_end, first_end};
+use super::lifetime::{after_first_end, first_end, with_lifetime};
 use super::migration::StoreLayout;
 use super::rows::SaveFacts;
 use super::shard_records::ShardRecords;
@@ -68,6 +68,13 @@ impl ShardRecords {
         if self.has_passed(end).await?
             && let Some(record) = loaded.record.take()
         {
+            if let Some(kept) = with_lifetime(&record, self.backend.lifetime(key))
+                && !self.has_passed(first_end(&kept)).await?
+            {
+                self.write(layout, key, Some(kept.clone())).await?;
+                loaded.record = Some(kept);
+                return Ok(loaded);
+            }
             if let Some(rest) = after_first_end(&record)
                 && !self.has_passed(rest.expires_at).await?
             {

@@ -44,6 +44,16 @@ pub(super) fn stamped(mut record: Record, now: WallTime, wanted: Option<Duration
     }
 }
 
+/// Returns the record as a spec with the lifetime `wanted` would have saved it, if its data would
+/// then end later.
+pub(super) fn with_lifetime(record: &Record, wanted: Option<Duration>) -> Option<Record> {
+    let has_data = packed(record).is_none_or(|it| it.has_own_data());
+    let ends_later = wanted.is_none_or(|it| Some(record.saved_at.after(it)) > first_end(record));
+    // A state's end counts only for the save that has packed it, so this save needs another time.
+    let saved_at = record.saved_at.after(Duration::from_millis(1));
+    (has_data && ends_later).then(|| stamped(record.clone(), saved_at, wanted))
+}
+
 /// Makes a record with an *outbox* (its unsent messages and other unfinished work) due at once, by
 /// lowering `remind_at` to a time that has `passed` (D2). The messages may be due days ahead, and
 /// the next holder would otherwise not look for them until then.
@@ -115,6 +125,18 @@ mod tests {
         assert_eq!((rest.shape, first_end(&rest)), (None, rest.expires_at));
         assert_eq!(rest.expires_at, Some(WallTime(1 + DAY)));
         assert_eq!(first_end(&saved(1, 2 * DAY)), Some(WallTime(1 + 2 * DAY)));
+    }
+
+    #[test]
+    fn only_a_longer_or_removed_lifetime_moves_the_end_of_a_state() {
+        let end = |quarters: Option<u64>| {
+            let wanted = quarters.map(|it| Duration::from_millis(it * DAY / 4));
+            with_lifetime(&saved(0, DAY / 4), wanted).map(|it| first_end(&it))
+        };
+        assert_eq!([end(Some(0)), end(Some(1))], [None, None]);
+        assert_eq!(end(Some(2)), Some(Some(WallTime(1 + DAY / 2))));
+        assert_eq!(end(Some(8)), Some(Some(WallTime(1 + 2 * DAY))));
+        assert_eq!(end(None), Some(None));
     }
 
     #[test]
