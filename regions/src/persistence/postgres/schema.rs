@@ -11,6 +11,14 @@ const VERSION: i64 = 1;
 /// a range of ids.
 const ORDERED_IDS: &str = "CREATE INDEX IF NOT EXISTS quorate_ids ON quorate_records (id ASC)";
 
+/// Finds a rule that would give other roles access to new tables in the schema `public`. Some
+/// providers have such rules for the roles under which they serve that schema over HTTP.
+const SHARES_PUBLIC: &str = "
+    SELECT 1 FROM pg_default_acl d
+      JOIN pg_namespace n ON n.oid = d.defaclnamespace JOIN pg_roles r ON r.oid = d.defaclrole
+    WHERE n.nspname = 'public' AND current_schema() = 'public' AND r.rolname = current_user
+      AND d.defaclobjtype = 'r'";
+
 /// Makes sure that the database has the tables of this version, and that it accepts writes.
 pub(super) async fn ensure(connection: &DatabaseConnection) -> Result<(), DatabaseError> {
     let version = connection.query("SELECT max(version) FROM quorate_schema", &[]);
@@ -35,6 +43,13 @@ pub(super) async fn ensure(connection: &DatabaseConnection) -> Result<(), Databa
 
 /// Runs the statements one by one: not every server can change its schema in a transaction.
 async fn create(connection: &DatabaseConnection) -> Result<(), DatabaseError> {
+    if !connection.query(SHARES_PUBLIC, &[]).await?.is_empty() {
+        return Err(DatabaseError::Unusable(
+            "PostgreSQL would give other roles access to new tables in the schema `public`; give the \
+             user a schema of its own, with CREATE SCHEMA AUTHORIZATION CURRENT_USER"
+                .to_owned(),
+        ));
+    }
     let mut statements: Vec<_> = include_str!("schema.sql")
         .trim()
         .split_terminator(';')
