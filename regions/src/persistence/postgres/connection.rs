@@ -52,6 +52,8 @@ pub(super) trait SqlValue: Sync {
 
 /// A connection, whose socket belongs to a task.
 pub(super) struct DatabaseConnection {
+    /// The digest of the URL with which the pool has made the connection.
+    pub(super) url: u64,
     client: Client,
     is_direct: bool,
     prepared: Mutex<Option<PreparedStatement>>,
@@ -104,6 +106,7 @@ impl DatabaseConnection {
             rows => !rows?.is_empty(),
         };
         Ok(Self {
+            url: 0,
             client,
             is_direct,
             prepared: Mutex::default(),

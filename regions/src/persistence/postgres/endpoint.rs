@@ -30,6 +30,8 @@ pub(super) struct DatabaseEndpoint {
     url: DatabaseUrl,
     tls: Option<DatabaseTls>,
     timeout: Duration,
+    /// A digest of the text of the URL.
+    pub(super) digest: u64,
 }
 
 /// A host of the URL by its position, and one of its addresses. A Unix socket has no address.
@@ -49,7 +51,12 @@ impl DatabaseEndpoint {
         let url = url.map_err(|why| format!("the URL in {file} {why}"))?;
         let tls = url.tls.as_ref().map(DatabaseTls::read).transpose()?;
         let timeout = section.timeout;
-        Ok(Self { url, tls, timeout })
+        Ok(Self {
+            url,
+            tls,
+            timeout,
+            digest: crate::id::hash(&[&text]),
+        })
     }
 
     /// Connects within `postgres.timeout`. Tries `last`, the server that worked last, first.

@@ -49,6 +49,9 @@ pub(super) struct ConnectionPool {
 struct PoolState {
     /// The idle connections, each with the time of its last answer.
     idle: Vec<(DatabaseConnection, Instant)>,
+    /// The digest of the URL of the newest connection. A connection with another URL is not used
+    /// again, because a check of one database must not be followed by a save in another.
+    url: u64,
     /// The last failure since a connection was made.
     failure: Option<ServerFailure>,
     /// Whether all statements set their own isolation level, which begins after the first
@@ -185,7 +188,7 @@ impl ConnectionPool {
         match &result {
             Err(DatabaseError::Interrupted(_)) => {}
             Err(error @ DatabaseError::Unavailable(_)) => self.state.lock().fail(error),
-            _ => self.state.lock().idle.push((connection, Instant::now())),
+            _ => self.state.lock().add_idle(connection),
         }
         result
     }
@@ -231,7 +234,9 @@ impl ConnectionPool {
             let made = pool.connect(&mut server).await;
             let mut state = pool.state.lock();
             let connection = made.inspect_err(|error| state.fail(error))?;
-            state.idle.push((connection, Instant::now()));
+            state.url = connection.url;
+            state.idle.retain(|it| it.0.url == connection.url);
+            state.add_idle(connection);
             state.failure = None;
             Ok(())
         }));
@@ -247,13 +252,19 @@ impl ConnectionPool {
         let section = self.section.clone();
         let endpoint = spawn_blocking(move || DatabaseEndpoint::read(&section)).await;
         let endpoint = endpoint.map_err(unavailable)?.map_err(unavailable)?;
-        let (connection, found) = endpoint.connect(*server, session).await?;
-        *server = found;
+        let (mut connection, found) = endpoint.connect(*server, session).await?;
+        (connection.url, *server) = (endpoint.digest, found);
         Ok(connection)
     }
 }
 
 impl PoolState {
+    fn add_idle(&mut self, connection: DatabaseConnection) {
+        if connection.url == self.url {
+            self.idle.push((connection, Instant::now()));
+        }
+    }
+
     fn failure_within(&self, time: Duration) -> Option<DatabaseError> {
         let failure = self.failure.as_ref().filter(|it| it.at.elapsed() < time);
         failure.map(|it| it.error.clone())
