@@ -24,7 +24,7 @@ pub(super) fn right_of(actor: &str, method: &str) -> Right {
             "Inspector",
             "keys" | "state" | "request_state" | "unsent" | "workflows" | "drain" | "force_drain"
             | "hand_off" | "retire" | "move_records" | "change_regions" | "set_scope"
-            | "act_on_key" | "unrevoke" | "methods" | "call",
+            | "accept_loss" | "act_on_key" | "unrevoke" | "methods" | "call",
         ) => Right::Locate,
         ("DiskReporter", "problems")
         | ("Founder", "obstacle")

@@ -48,6 +48,10 @@ impl AuditedCommand {
         Self::new(Right::Change, AuditedAction::new("retire", name))
     }
 
+    pub(super) fn accept_loss(name: &str) -> Self {
+        Self::new(Right::Change, AuditedAction::new("accept-loss", name))
+    }
+
     pub(super) fn unrevoke(name: &str) -> Self {
         Self::new(Right::Change, AuditedAction::new("unrevoke", name))
     }

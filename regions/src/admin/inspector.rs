@@ -110,6 +110,14 @@ impl Inspector {
         });
     }
 
+    /// Lets the shards of a name go on with what their databases have left.
+    pub(crate) fn accept_loss(&mut self, name: String, reply: ReplyPort<AdminReply>) {
+        let command = AuditedCommand::accept_loss(&name);
+        self.carry_out(command, reply, |node| async move {
+            node.accept_loss(&name).await
+        });
+    }
+
     /// Returns the amounts of records and the fullest disks, as JSON.
     pub(crate) fn records(&mut self, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.records().await });

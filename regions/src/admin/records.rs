@@ -128,6 +128,15 @@ impl AdminNode {
         let found = all.iter().find(|it| full_name(it) == name);
         found.ok_or((NOT_FOUND, name))
     }
+
+    pub(super) async fn accept_loss(&self, name: &str) -> AdminReply {
+        let records = self.records_of(name)?;
+        let (name, accepted) = (full_name(records), records.accept_loss().await);
+        let shards = accepted.map_err(|it| unread(&it))?;
+        Ok(format!(
+            "shards of {name} that go on with what their database has left: {shards}"
+        ))
+    }
 }
 
 /// Returns the name with its scope.

@@ -190,6 +190,11 @@ pub(super) enum Question {
         #[arg(long)]
         leave_confinement: bool,
     },
+    /// Let a name go on although its database has lost confirmed saves
+    AcceptLoss {
+        /// The name of keyed actors or of a cluster supervisor
+        name: String,
+    },
     /// Let regions vote whose sections are in the file, and whose nodes run
     AddRegion {
         /// The regions, in the order in which they are added

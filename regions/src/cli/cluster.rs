@@ -214,6 +214,14 @@ async fn answer(
             });
             done(printer, allowed.await?)
         }
+        Question::AcceptLoss { name } => {
+            let first = any_inspector(client, region).await?;
+            let accepted = ask_about_name(client, first, |node| {
+                let name = name.clone();
+                async move { node.accept_loss(name).timeout(MOVE_TIMEOUT).await }
+            });
+            done(printer, accepted.await?)
+        }
         Question::MoveRecords {
             name,
             mut to,

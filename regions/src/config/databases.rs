@@ -103,6 +103,13 @@ impl Config {
         list.map_or(&[], Vec::as_slice)
     }
 
+    /// Returns the regions to which the file confines a name in a place.
+    pub(crate) fn confinement(&self, name: &str, place: Option<&PlaceName>) -> Confinement {
+        let first = self.listed_stores(name, place).first();
+        let section = first.and_then(|it| self.databases().get(it));
+        section.map(|it| it.confinement.clone()).unwrap_or_default()
+    }
+
     pub(crate) fn confined(&self) -> &ConfinedNames {
         &self.databases.confined
     }
@@ -142,6 +149,10 @@ impl StoreName {
 impl Confinement {
     pub(crate) fn is_confined(&self) -> bool {
         !self.0.is_empty()
+    }
+
+    pub(crate) fn regions(&self) -> Vec<String> {
+        self.0.iter().map(ToString::to_string).collect()
     }
 
     pub(crate) fn allows(&self, region: &str) -> bool {

@@ -11,7 +11,7 @@ use std::any::Any;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::durable::{Lease, StateStore as _, StoredState, Validity};
+use quorate::durable::{Lease, StateStore as _, StoredState, Storing, Validity};
 use quorate::host::{ActorAddress, CastLimits, Mutex, RowStore, StoredTypes, drop_unsent, erased};
 use quorate::remote::Peer;
 use quorate::sending::Redirector;
@@ -153,6 +153,8 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
     }
 }
 
+pub(crate) type StartCheck = Box<dyn Fn() -> Storing<()> + Send + Sync>;
+
 /// A singleton that this node runs or calls.
 pub(crate) struct HostedSingleton {
     name: &'static str,
@@ -165,6 +167,8 @@ pub(crate) struct HostedSingleton {
     store: Mutex<Option<(Weak<LeaseStore>, Lease)>>,
     /// Whether the node takes the lease without starting the actor (B11).
     pub(crate) is_paused: bool,
+    /// Runs before each start, which fails with it.
+    pub(crate) start_check: Option<StartCheck>,
     /// The time until which an operator needs the saved data.
     wanted_until: Mutex<Option<Instant>>,
     /// Locked while an operator changes the saved data. `exited` waits for this lock, so that the
@@ -198,6 +202,7 @@ impl HostedSingleton {
             local: Mutex::new(None),
             store: Mutex::default(),
             is_paused: false,
+            start_check: None,
             wanted_until: Mutex::default(),
             repair: Arc::default(),
             moving: Arc::default(),

@@ -98,6 +98,11 @@ impl Shapes {
         has_all(&self.states, &other.states) && has_all(&self.arguments, &other.arguments)
     }
 
+    /// Returns whether both sets have one type of states, or one type of arguments.
+    pub(crate) fn has_type_of(&self, other: &Self) -> bool {
+        Self::default().with_common(other, &self.without_capabilities()) != Self::default()
+    }
+
     /// Adds the shapes that are both `saved` and `readable`.
     pub(crate) fn with_common(mut self, saved: &Self, readable: &Self) -> Self {
         let add = |own: &mut Vec<u64>, saved: &[u64], readable: &[u64]| {

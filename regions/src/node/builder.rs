@@ -16,7 +16,7 @@ use crate::config::Config;
 use crate::groups::{GroupExchange, NodeGroups};
 use crate::sharding::{
     ChildrenFactory, ClusterSupervisor, Index, KeyedActors, KeyedFactory, OlderArguments,
-    PlacedName, ShardFactory,
+    PlacedName, STORE_REPORTER, ShardFactory, StoreReporter,
 };
 use crate::singleton::Event;
 
@@ -401,6 +401,10 @@ impl ClusterBuilder {
             }
             typed.insert(name, make(&mut registrar)?);
         }
+        registrar.stores.start_probes();
+        let reporter = StoreReporter::spec(Arc::downgrade(&registrar.stores.agreement));
+        let reporter = node.app.spawn(reporter.name(STORE_REPORTER)).await;
+        reporter.map_err(JoinError::Control)?;
         node.names = registrar.records;
         #[cfg(feature = "admin")]
         (admin.callable = registrar.callable);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use quorate::host::Mutex;
 use quorate::{Actor, ChildSpec, Name, System};
 
 use crate::access::AuditedKeys;
@@ -11,7 +12,7 @@ use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::{ResourceId, ResourceName};
 use crate::sharding::{
     HostedName, HostedShard, KeyedName, NamedRecords, NodeStores, OlderArguments, PlacedName,
-    Places, RunningActors, ShardFactory, StoreRules, intern,
+    Places, RunningActors, ShardFactory, StoreAgreement, StoreRules, check_not_renamed, intern,
 };
 use crate::singleton::RegisteredResource;
 
@@ -61,6 +62,15 @@ impl<'a> Registrar<'a> {
             replica: node.replica.clone(),
             clock: node.clock.clone(),
             limits: Arc::default(),
+            agreement: Arc::new(StoreAgreement::new(
+                config,
+                Arc::clone(&node.stores),
+                &node.app_sessions,
+                node.others.subscribe(),
+            )),
+            retired: config.node.retired.clone(),
+            program: Mutex::default(),
+            probes: Mutex::default(),
         });
         Self {
             config,
@@ -101,6 +111,7 @@ impl<'a> Registrar<'a> {
             let spec = spec.take().map(|it| placed.refs.singleton_spec(it));
             let mut host = HostedSingleton::new(name, spec, self.system.clone());
             host.is_paused = self.config.is_paused(text);
+            self.guard_name(&mut host, placed.singleton()?);
             let host = Arc::new(host);
             if host.has_lifetime() {
                 return Err(JoinError::LifetimeOfSingleton(text));
@@ -111,6 +122,18 @@ impl<'a> Registrar<'a> {
             Ok(actor)
         });
         Ok(Arc::new(refs?.of_singleton::<A>()))
+    }
+
+    /// Keeps a singleton with a saved state from starting empty under a new name.
+    fn guard_name(&self, host: &mut HostedSingleton, resource: ResourceId) {
+        if !host.needs_store() {
+            return;
+        }
+        let (node, types) = (Arc::downgrade(&self.stores), host.readable_shapes());
+        host.start_check = Some(Box::new(move || {
+            let (node, resource, types) = (node.clone(), resource.clone(), types.clone());
+            Box::pin(async move { check_not_renamed(node, &resource, &types).await })
+        }));
     }
 
     /// Adds the shards of each place. `actors` makes what this node needs to run their actors.
@@ -129,13 +152,15 @@ impl<'a> Registrar<'a> {
         })
     }
 
-    /// Lets operators call a name. Also allows the audit log to record the name's keys, unless any
-    /// place of the name is confined to other regions than this node's (J4). A command may ask each
-    /// place for a key, and an operator may type the wrong place.
+    /// Notes that the program has a name, and lets operators call it. Also allows the audit log to
+    /// record the name's keys, unless any place of the name is confined to other regions than this
+    /// node's (J4). A command may ask each place for a key, and an operator may type the wrong
+    /// place.
     #[cfg_attr(not(feature = "admin"), expect(unused_variables))]
     fn tell_operators(&mut self, placed: &PlacedName, has_keys: bool) {
         #[cfg(feature = "admin")]
         self.callable.add(placed, has_keys);
+        self.stores.program.lock().labels.insert(placed.label);
         let region = self.config.node.region.as_str();
         let mut confined = self.config.confined().values();
         if !confined.any(|it| it.name.as_str() == placed.name && !it.confinement.allows(region)) {
@@ -158,7 +183,7 @@ impl<'a> Registrar<'a> {
             StoreRules::new(
                 self.config,
                 (name.label, name.name),
-                name.place_name(),
+                (name.place.as_ref(), &name.scope),
                 self.confined.has(name),
             ),
             shards.clone(),
@@ -166,6 +191,10 @@ impl<'a> Registrar<'a> {
             self.config.is_paused(name.name),
             &self.stores,
         ));
+        if actors.is_some() && hosted.is_home() {
+            let mut program = self.stores.program.lock();
+            program.hosted.push(Arc::downgrade(&hosted));
+        }
         let mut holders = Vec::new();
         for (number, resource) in shards.into_iter().enumerate() {
             let (hosted, own) = (hosted.clone(), Name::new(intern(resource.name.as_str())));

@@ -9,7 +9,9 @@ use tokio::sync::Semaphore;
 
 use crate::config::{Confinement, StoreName};
 use crate::hosting::{LeaseProblems, Task};
-use crate::persistence::{IndexFunction, LeaseRows, ShardPresence, ShardStore, StoreIdentity};
+use crate::persistence::{
+    DatabaseId, IndexFunction, LeaseRows, ShardPresence, ShardStore, StoreClaim, StoreIdentity,
+};
 use crate::records::{Record, WallTime};
 
 use super::migration::Marker;
@@ -33,10 +35,10 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// Returns the reason why this node may not run a shard with this marker.
     fn refusal(&self, marker: &Marker) -> Option<String>;
 
-    /// Prepares (*claims*) a store before a marker names it. Returns the *identity* for that
-    /// marker, a number that a database stores too, so that a wrong database is noticed. `known` is
-    /// the identity in the present marker, if the shard has one.
-    fn claim(&self, store: &StoreName, known: Option<StoreIdentity>) -> Storing<StoreIdentity>;
+    /// Prepares (*claims*) the store of a marker that is not saved yet. Returns the *identity* for
+    /// that marker, a number that a database stores too, so that a wrong database is noticed.
+    /// `known` is the identity in the present marker, if the shard has one.
+    fn claim(&self, marker: &Marker, known: Option<StoreIdentity>) -> Storing<StoreIdentity>;
 
     /// Returns the regions to which this node's configuration confines a store.
     fn confinement(&self, store: &StoreName) -> Confinement;
@@ -48,18 +50,29 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// Ends the claim on a database that has no records of the shard any more.
     fn release(&self, store: &StoreName, identity: StoreIdentity) -> Storing<()>;
 
+    /// Fails if the shard, which has no marker, would start empty beside its data, or in the wrong
+    /// country.
+    fn check_new(&self, store: &StoreName) -> Storing<()>;
+
+    /// Fails if one of the stores of a marker is an outdated database (P6), or another one than the
+    /// other nodes reach (P7).
+    fn check_database(&self, store: &StoreName, marker: &Marker) -> Storing<()>;
+
+    /// Tells the databases of a marker of each other (P4). Returns the id of the marker's store, if
+    /// that is a database.
+    fn introduce(&self, marker: &Marker) -> Storing<Option<DatabaseId>>;
+
+    /// Returns whether a marker may have a [`DatabaseMemory`](super::migration::DatabaseMemory).
+    fn may_remember(&self) -> bool;
+
     /// Opens the shard in a store. Fails if the node's configuration does not describe the store.
-    fn open(
-        &self,
-        store: &StoreName,
-        identity: StoreIdentity,
-    ) -> Result<Arc<dyn ShardStore>, SaveError>;
+    fn open(&self, store: &StoreName, claim: StoreClaim) -> Result<Arc<dyn ShardStore>, SaveError>;
 
     /// Opens the rows of the shard in a store.
     fn open_rows(
         &self,
         store: &StoreName,
-        identity: StoreIdentity,
+        claim: StoreClaim,
     ) -> Result<Arc<dyn ShardStore>, SaveError>;
 
     /// Returns whether a database already has rows of the shard, left by a cluster that was lost.

@@ -8,6 +8,8 @@ use quorate::durable::{SaveError, Storing};
 use crate::id::{Epoch, ResourceId};
 use crate::records::{Agenda, DuePage, KeyRange, Record, RecordPage, SavedShapes, WallTime};
 
+use super::stores::WriteCounter;
+
 /// A store for the records of any number of shards.
 pub(crate) trait RecordStore: Send + Sync + 'static {
     /// Opens a shard for the holder of this epoch. Its requests wait until older epochs are fenced.
@@ -80,6 +82,17 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
 
     /// Returns the shapes of all records, and perhaps more, once the shard is open. It never waits.
     fn shapes(&self) -> SavedShapes;
+
+    /// Returns the highest write counter that the store has confirmed, if it is a database.
+    fn written(&self) -> WriteCounter {
+        WriteCounter::default()
+    }
+
+    /// Lets the next holder go on with what a database has left, if the database has lost writes of
+    /// the shard. In that case, this closes the store, and returns true.
+    fn accept_loss(&self) -> Storing<bool> {
+        Box::pin(async { Ok(false) })
+    }
 
     /// Ends all requests with `InDoubt`, and stops all background work, as dropping the store does.
     fn close(&self);

@@ -71,6 +71,8 @@ pub(crate) use quorum::{Gate, QuorumStore};
 pub(crate) use rows::restored_space;
 pub(crate) use rows::{LastRecord, LeaseRows, SingletonRows};
 pub(crate) use shard_records::{ShardRecords, ViewedRecord};
-pub(crate) use stores::{DatabaseMaker, StoreIdentity, Stores};
+pub(crate) use stores::{
+    ClaimedShard, DatabaseMaker, StoreClaim, StoreIdentity, Stores, WriteCounter,
+};
 #[cfg(feature = "test-util")]
 pub(crate) use stores::{ExternalStore, View};

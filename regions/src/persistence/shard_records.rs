@@ -28,7 +28,7 @@ use super::expiry::{RunningKey, RunningKeys};
 use super::indexes::IndexProgress;
 use super::key_locks::KeyLocks;
 use super::lifetime::{stamped, with_due_outbox};
-use super::migration::{Marker, MoveRequest, Mover, StoreLayout, blank, is_blank};
+use super::migration::{Marker, MoveRequest, Mover, SaveNow, StoreLayout, blank, is_blank};
 use super::rows::SaveFacts;
 
 /// The size above which the status reports a record as a problem.
@@ -47,6 +47,7 @@ pub(crate) struct ShardRecords {
     pub(super) running: RunningKeys,
     pub(super) indexes: IndexProgress,
     pub(super) moves: mpsc::Sender<MoveRequest>,
+    pub(super) memory_requests: mpsc::Sender<SaveNow>,
     /// The number of requests that the stores have answered.
     pub(super) answers: AtomicU64,
     /// The reason why the last step of the mover failed.
@@ -69,6 +70,7 @@ impl ShardRecords {
     /// Begins to open the records. `state` stores the shard's own state: its marker.
     pub(crate) fn open(state: Arc<dyn StateStore>, backend: Arc<dyn ShardBackend>) -> Arc<Self> {
         let (moves, requests) = mpsc::channel(1);
+        let (memory_requests, saves_now) = mpsc::channel(1);
         let records = Arc::new(Self {
             backend,
             access: watch::Sender::new(StoreAccess::Opening),
@@ -77,10 +79,11 @@ impl ShardRecords {
             running: RunningKeys::default(),
             indexes: IndexProgress::default(),
             moves,
+            memory_requests,
             answers: AtomicU64::default(),
             failure: Mutex::default(),
         });
-        records.spawn(Mover::new(Arc::clone(&records), state, requests).run());
+        records.spawn(Mover::new(Arc::clone(&records), state, requests, saves_now).run());
         records
     }
 
@@ -232,9 +235,16 @@ impl ShardRecords {
 
     /// Returns the shapes that a node needs to run this shard. It never waits.
     pub(crate) fn shapes(&self) -> Shapes {
+        let layout = self.open_layout();
+        layout.map_or_else(Shapes::default, |it| {
+            it.marker.add_needs(it.shapes().into())
+        })
+    }
+
+    pub(super) fn open_layout(&self) -> Option<Arc<StoreLayout>> {
         match self.access() {
-            StoreAccess::Open(it) => it.marker.add_needs(it.shapes().into()),
-            _ => Shapes::default(),
+            StoreAccess::Open(layout) => Some(layout),
+            _ => None,
         }
     }
 

@@ -1,6 +1,6 @@
 //! The stores of a node, by the names that the configuration and the markers of shards use.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate::durable::{SaveError, Storing};
@@ -10,7 +10,7 @@ use tokio::sync::Semaphore;
 use crate::config::{Config, PostgresConfig, StoreName};
 use crate::id::{Epoch, ResourceId};
 use crate::mutations::Mutation;
-use crate::records::{Record, ShardTotals, ShardUsage, WallTime};
+use crate::records::{Record, SavedShapes, ShardTotals, ShardUsage, WallTime};
 
 use super::interface::{RecordStore, ShardStore};
 use super::migration::{DatabaseId, ShardPresence, first_database};
@@ -32,6 +32,21 @@ pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoreIdentity(pub(crate) i64);
 
+/// A value of the counter that a database raises with each write of a shard.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct WriteCounter(pub(crate) i64);
+
+/// The facts by which a database proves that it has the present records or rows of a shard (P6).
+#[derive(Clone, Copy, Default)]
+pub(crate) struct StoreClaim {
+    pub(crate) identity: StoreIdentity,
+    /// The database has confirmed this counter, so a lower one shows that it has lost writes.
+    pub(crate) written: WriteCounter,
+}
+
+/// A shard, with the claims on its records and on its rows.
+pub(crate) type ClaimedShard = (ResourceId, [StoreClaim; 2]);
+
 /// The stores that this node can use.
 pub(crate) struct Stores {
     pub(crate) regions: QuorumStore,
@@ -52,12 +67,27 @@ pub(crate) trait ExternalStore: Send + Sync {
 
     fn id(&self) -> Storing<DatabaseId>;
 
+    /// Writes or removes a random number, which only the very same database can show to others.
+    fn set_token(&self, token: u64, is_present: bool) -> Storing<()>;
+
+    fn has_token(&self, token: u64) -> Storing<bool>;
+
+    /// Adds to the databases in which this one knows the name of `shard` to have shards (P4).
+    fn add_siblings(&self, shard: &ResourceId, databases: Vec<StoreName>) -> Storing<()>;
+
+    fn siblings(&self, shard: &ResourceId) -> Storing<Vec<StoreName>>;
+
     fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence>;
+
+    /// Returns a shard of which the database lacks confirmed writes.
+    fn first_behind(&self, shards: Vec<ClaimedShard>) -> Storing<Option<ResourceId>>;
+
+    fn shapes(&self, shard: &ResourceId, identity: StoreIdentity) -> Storing<SavedShapes>;
 
     /// Ends the claim of this identity for good, if the shard has no records.
     fn release(&self, shard: &ResourceId, epoch: Epoch, identity: StoreIdentity) -> Storing<()>;
 
-    fn get(&self, identity: StoreIdentity, view: Option<View>) -> Arc<dyn RecordStore>;
+    fn get(&self, claim: StoreClaim, view: Option<View>) -> Arc<dyn RecordStore>;
 
     fn usage(&self, shard: &ResourceId, due_by: WallTime, late_by: WallTime)
     -> Storing<ShardUsage>;
@@ -114,19 +144,21 @@ impl Stores {
         self.database(name)?.claim(shard, epoch, known).await
     }
 
-    /// Finds the database of a shard without a marker (P4). Named databases that are not `listed`
-    /// must answer too, because the operator may have forgotten to list the one with the records.
+    /// Finds the database of a shard without a marker (P4). Databases that are not `listed` must
+    /// answer too, because the operator may have forgotten to list the one with the records. Only
+    /// the key `store` spares `[postgres]` the question.
     pub(crate) async fn first_database(
         &self,
         (number, shard): (usize, &ResourceId),
         listed: &[StoreName],
+        store: Option<&StoreName>,
     ) -> Result<Option<StoreName>, SaveError> {
         listed
             .iter()
             .try_for_each(|it| self.database(it).map(drop))?;
         let mut found = Vec::new();
         for (name, database) in &self.databases {
-            if !name.is_named() && listed.is_empty() {
+            if !name.is_named() && store.is_some() {
                 continue;
             }
             match database.presence(shard).await {
@@ -135,6 +167,32 @@ impl Stores {
             }
         }
         first_database(number, listed, &found).map_err(SaveError::Failed)
+    }
+
+    /// Fails if a shard without a marker may have its records in a database for which this node's
+    /// file has no section (P4). `chosen` would become its store.
+    pub(crate) async fn check_siblings(
+        &self,
+        shard: &ResourceId,
+        chosen: &StoreName,
+        listed: &[StoreName],
+    ) -> Result<(), SaveError> {
+        if self.database(chosen)?.presence(shard).await? != ShardPresence::Absent {
+            return Ok(());
+        }
+        let asked: BTreeSet<_> = listed.iter().chain([chosen]).collect();
+        for name in asked {
+            let siblings = self.database(name)?.siblings(shard).await?;
+            if let Some(lacking) = siblings.iter().find(|it| !self.databases.contains_key(it)) {
+                return Err(SaveError::Failed(format!(
+                    "the database {name} knows of shards in the database {lacking}, and the file of \
+                     {} has no section [{}]; add the section, and list it in `databases`",
+                    self.node,
+                    lacking.section()
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the reason why a new shard that is meant for the database has no store yet. Such a
@@ -151,18 +209,16 @@ impl Stores {
         SaveError::Failed(why.into())
     }
 
-    /// Returns the store that a marker names. A database with another identity fails each request.
+    /// Returns the store that a marker names. A database that fails the claim fails each request.
     pub(crate) fn get(
         &self,
         name: &StoreName,
-        identity: StoreIdentity,
+        claim: StoreClaim,
         view: Option<View>,
     ) -> Result<Arc<dyn RecordStore>, SaveError> {
         match name {
             StoreName::Regions => Ok(Arc::new(self.regions.clone())),
-            StoreName::Postgres | StoreName::Named(_) => {
-                Ok(self.database(name)?.get(identity, view))
-            }
+            StoreName::Postgres | StoreName::Named(_) => Ok(self.database(name)?.get(claim, view)),
         }
     }
 
@@ -188,14 +244,14 @@ impl Stores {
     pub(crate) fn open_rows(
         &self,
         name: &StoreName,
-        identity: StoreIdentity,
+        claim: StoreClaim,
         resource: &ResourceId,
         epoch: Epoch,
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
         Ok(match name {
             StoreName::Regions => self.regions.open(&shard_of_rows(resource), epoch),
             StoreName::Postgres | StoreName::Named(_) => {
-                let store = self.database(name)?.for_rows().get(identity, None);
+                let store = self.database(name)?.for_rows().get(claim, None);
                 store.open(resource, epoch)
             }
         })
@@ -225,6 +281,11 @@ impl Stores {
     pub(crate) fn problems(&self) -> impl Iterator<Item = (&StoreName, String)> {
         let databases = self.databases.iter();
         databases.filter_map(|(name, it)| Some((name, it.problem()?)))
+    }
+
+    /// Returns the databases that this node's region may use.
+    pub(crate) fn databases(&self) -> impl Iterator<Item = &StoreName> {
+        self.databases.keys()
     }
 
     pub(crate) fn database(&self, name: &StoreName) -> Result<&dyn ExternalStore, SaveError> {

@@ -40,6 +40,12 @@ pub(crate) fn unheld_names(
     &stored - &held
 }
 
+/// Returns whether the setting `node.retired` covers a name, which begins with its scope.
+pub(crate) fn is_retired(name: &str, retired: &[String]) -> bool {
+    let bare = name.split(['/', '@']).nth(1).unwrap_or(name);
+    retired.iter().any(|it| it == "*" || it == bare)
+}
+
 impl UnregisteredNames {
     /// Returns the sentence for the status, and logs it if it has changed. `retired` is the setting
     /// `node.retired`, whose names are not reported.
@@ -49,10 +55,7 @@ impl UnregisteredNames {
         mut unheld: BTreeSet<String>,
         retired: &[String],
     ) -> Option<String> {
-        unheld.retain(|name| {
-            let bare = name.split(['/', '@']).nth(1).unwrap_or(name);
-            !retired.iter().any(|it| it == "*" || it == bare)
-        });
+        unheld.retain(|name| !is_retired(name, retired));
         self.since.retain(|name, _| unheld.contains(name));
         unheld
             .retain(|it| now.since(*self.since.entry(it.clone()).or_insert(now)) >= REPORTED_AFTER);

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate::message;
 
-use crate::id::{NodeName, ProcessId, RegionName};
+use crate::id::{HostPort, MemberName, NodeName, ProcessId, RegionName};
 use crate::lease::{RegionSet, Time, majority};
 use crate::placement::MemberTables;
 
@@ -48,6 +48,23 @@ pub(crate) struct ClusterView {
     nodes: BTreeMap<ProcessId, (RegionName, NodeName)>,
     lost_regions: BTreeSet<RegionName>,
     has_quorum: bool,
+}
+
+/// The other live nodes of the cluster, for a node that must ask them.
+#[derive(Default, PartialEq, Eq)]
+pub(crate) struct OtherNodes {
+    pub(crate) nodes: Vec<OtherNode>,
+    /// Whether each region has listed its nodes, or has been silent for a lease term.
+    pub(crate) is_complete: bool,
+    /// A region without a live node, if there is one.
+    pub(crate) absent_region: Option<RegionName>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct OtherNode {
+    pub(crate) process: ProcessId,
+    pub(crate) name: MemberName,
+    pub(crate) address: HostPort,
 }
 
 /// The view of a reader that has seen no event.

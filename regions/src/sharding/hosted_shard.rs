@@ -130,6 +130,12 @@ impl SingletonHost for HostedShard {
             lease.of_keys(),
         ));
         data.records.spawn(Arc::clone(&data).leave_if_refused());
+        let (shard, own) = (Arc::clone(&self), Arc::clone(&data));
+        data.records.spawn(async move {
+            own.end_of_lease.notified().await;
+            let _ = own.store.operator_stop.set(());
+            shard.expire_lease();
+        });
         let held = actors.create(&self.name, lease.clone(), data);
         *self.held.lock() = Some(Arc::clone(&held));
         let started = Arc::clone(&self.singleton).spawn(lease.of_shard(), None);

@@ -10,6 +10,8 @@
 //!   key.
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
 //! - `store_rules`: checks the stores that a name's shards use against this node's configuration.
+//!   `agreement` compares them with the other nodes, and `renaming` notices a changed name.
+//! - `backend`: gives the records of one shard the stores and the checks of this node.
 //! - `eviction`: keeps the keyed actors of a node within their bound.
 //! - `observed`: a small value that tasks can wait for.
 //! - `courier_place`: bounds the memory of the tasks that deliver the unsent messages of keys whose
@@ -20,6 +22,8 @@
 //! - `index`: the indexes of keyed actors, as programs declare and read them.
 
 mod actors;
+mod agreement;
+mod backend;
 #[cfg_attr(not(feature = "admin"), allow(dead_code, unused_imports))]
 mod caller;
 mod children;
@@ -36,11 +40,14 @@ mod limits;
 mod name;
 mod observed;
 mod readers;
+mod renaming;
 mod shard;
 mod shown_record;
 mod start_filter;
 mod store_rules;
 
+pub(crate) use self::agreement::{STORE_REPORTER, StoreAgreement, StoreReporter};
+pub(crate) use self::renaming::check_not_renamed;
 pub(crate) use self::store_rules::StoreRules;
 #[cfg(feature = "admin")]
 pub(crate) use caller::NameUsage;

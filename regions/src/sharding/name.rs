@@ -5,34 +5,31 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
-use std::time::Duration;
 
 use quorate::durable::{SaveError, Storing};
-use quorate::host::Mutex;
-use tokio::sync::Semaphore;
+use quorate::host::{Mutex, erased};
+use tokio::task::JoinSet;
 
 use crate::cluster_time::ClusterTime;
-use crate::config::{Confinement, StoreName};
-use crate::hosting::{LeaseProblems, LeaseStore, Task};
-use crate::id::{Epoch, ResourceId, shard_of};
+use crate::config::StoreName;
+use crate::hosting::LeaseStore;
+use crate::id::{ResourceId, shard_of};
 use crate::persistence::{
-    IndexFunction, LeaseRows, Marker, MoveStage, ShardBackend, ShardPresence, ShardRecords,
-    ShardStore, StoreIdentity, Stores, first_end,
+    ClaimedShard, DatabaseId, Marker, MoveStage, ShardRecords, Stores, first_end,
 };
-use crate::records::{Record, ShardUsage, WallTime};
+use crate::records::{Record, ShardUsage};
 use crate::report::{LATE_AFTER, printable};
 use crate::rpc::OwnReplica;
 
+use super::agreement::{SharedCheck, StoreAgreement};
+use super::backend::NodeBackend;
 use super::courier_place::CourierSlots;
 use super::lease::ShardLease;
 use super::limits::BackgroundLimits;
 use super::shard::ShardFactory;
-use super::store_rules::StoreRules;
+use super::store_rules::{Homes, StoreRules};
 
-/// The pause between two looks at the marker of the first shard.
-const FIRST_MARKER_PAUSE: Duration = Duration::from_millis(100);
-
-/// Fails unless these databases are the same for all holders of a name (P4).
+/// Fails unless these databases are the same for all holders of a name.
 pub(super) type DatabaseComparison = Box<dyn Fn(BTreeSet<StoreName>) -> Storing<()> + Send + Sync>;
 
 /// The parts of a node that its shards use.
@@ -41,6 +38,21 @@ pub(crate) struct NodeStores {
     pub(crate) replica: OwnReplica,
     pub(crate) clock: ClusterTime,
     pub(crate) limits: Arc<BackgroundLimits>,
+    pub(crate) agreement: Arc<StoreAgreement>,
+    /// The setting `node.retired`.
+    pub(crate) retired: Vec<String>,
+    pub(crate) program: Mutex<ProgramNames>,
+    /// The tasks that test the databases. They end with the node.
+    pub(crate) probes: Mutex<JoinSet<()>>,
+}
+
+/// The names that a node's program has registered.
+#[derive(Clone, Default)]
+pub(crate) struct ProgramNames {
+    /// Each name in each of its places, also if the node only calls it.
+    pub(crate) labels: BTreeSet<&'static str>,
+    /// The names whose shards this node may hold.
+    pub(crate) hosted: Vec<Weak<HostedName>>,
 }
 
 /// The facts that the shards of one name share.
@@ -51,10 +63,12 @@ pub(crate) struct HostedName {
     pub(crate) limits: Arc<BackgroundLimits>,
     pub(super) couriers: CourierSlots,
     /// Weak, so that a ref which outlives its node does not keep the data directory open.
-    node: Weak<NodeStores>,
+    pub(super) node: Weak<NodeStores>,
     pub(super) rules: StoreRules,
     /// Set as soon as the refs of the holders exist, which is before any shard opens.
     pub(super) compare_databases: OnceLock<DatabaseComparison>,
+    pub(super) new_name: SharedCheck<()>,
+    pub(super) new_database: SharedCheck<BTreeSet<StoreName>>,
     /// Whether this node may hold the shards.
     can_host: bool,
     /// Whether this node holds shards without running their actors (B11).
@@ -63,6 +77,48 @@ pub(crate) struct HostedName {
     held: Mutex<BTreeMap<usize, Weak<ShardRecords>>>,
     /// For each kind of problem in `review`, whether the present problem has been logged.
     logged: [AtomicBool; 3],
+}
+
+impl NodeStores {
+    /// Begins to test each database that the registered names use.
+    pub(crate) fn start_probes(self: &Arc<Self>) {
+        for store in self.stores.databases().cloned() {
+            let (agreement, node) = (Arc::clone(&self.agreement), Arc::downgrade(self));
+            let probe = async move { agreement.probe(store, node).await };
+            self.probes.lock().spawn(erased(probe));
+        }
+    }
+
+    fn hosted(&self) -> Vec<Arc<HostedName>> {
+        let program = self.program.lock();
+        program.hosted.iter().filter_map(Weak::upgrade).collect()
+    }
+
+    /// Returns the homes of each name that this node may run in a database.
+    pub(super) fn homes_in(&self, store: &StoreName) -> BTreeSet<Homes> {
+        let names = self.hosted().into_iter().filter(|it| it.uses(store));
+        names.map(|it| it.rules.homes.clone()).collect()
+    }
+
+    /// Returns the shards of this node's names that save in a database.
+    pub(super) fn shards_in(&self, store: &StoreName) -> Vec<ClaimedShard> {
+        let mut shards = Vec::new();
+        for name in self.hosted() {
+            shards.extend(name.shards.iter().filter_map(|shard| {
+                let marker = name.marker(shard).filter(|it| it.store == *store)?;
+                Some((shard.clone(), marker.claims(store)))
+            }));
+        }
+        shards
+    }
+
+    /// Returns the ids that the markers of this node's names remember for a database.
+    pub(super) fn remembered_ids(&self, store: &StoreName) -> BTreeSet<DatabaseId> {
+        let names = self.hosted();
+        let markers = names.iter().flat_map(|it| it.markers());
+        let markers = markers.filter(|it| it.store == *store);
+        markers.filter_map(|it| it.memory.id).collect()
+    }
 }
 
 impl HostedName {
@@ -82,6 +138,8 @@ impl HostedName {
             node: Arc::downgrade(node),
             rules,
             compare_databases: OnceLock::new(),
+            new_name: SharedCheck::default(),
+            new_database: SharedCheck::default(),
             can_host,
             is_paused,
             held: Mutex::default(),
@@ -99,11 +157,18 @@ impl HostedName {
             node: Weak::new(),
             rules: StoreRules::default(),
             compare_databases: OnceLock::new(),
+            new_name: SharedCheck::default(),
+            new_database: SharedCheck::default(),
             can_host: false,
             is_paused: false,
             held: Mutex::default(),
             logged: Default::default(),
         }
+    }
+
+    /// Returns whether this node's region is one in which the shards run.
+    pub(crate) fn is_home(&self) -> bool {
+        self.rules.is_home()
     }
 
     /// Returns the reason why no actor starts, if the name is paused.
@@ -125,23 +190,7 @@ impl HostedName {
         store: Arc<LeaseStore>,
         actors: Arc<dyn ShardFactory>,
     ) -> Arc<ShardRecords> {
-        let stores = self.node.upgrade().map(|it| Arc::downgrade(&it.stores));
-        let backend = Arc::new(NodeBackend {
-            rows: LeaseRows::new(
-                stores.unwrap_or_default(),
-                self.shards[number].clone(),
-                store.clock.clone(),
-                Arc::clone(&store.problems),
-                store.journal.clone(),
-            ),
-            name: Arc::clone(self),
-            number,
-            shard: self.shards[number].clone(),
-            clock: store.clock.clone(),
-            problems: Arc::clone(&store.problems),
-            lease,
-            actors,
-        });
+        let backend = Arc::new(NodeBackend::new(self, number, lease, &store, actors));
         let records = ShardRecords::open(store, backend);
         let mut held = self.held.lock();
         held.insert(number, Arc::downgrade(&records));
@@ -159,7 +208,7 @@ impl HostedName {
             .node
             .upgrade()?
             .stores
-            .get(&marker.store, marker.identity, None)
+            .get(&marker.store, marker.claims(&marker.store)[0], None)
             .ok()?;
         let loaded = store.load_nearby(shard, key).await;
         if let Some(end) = loaded.iter().flatten().find_map(first_end) {
@@ -220,11 +269,19 @@ impl HostedName {
         let mut problems: Vec<_> = problems.into_iter().flatten().collect();
         // Each database logs its own failures.
         for (database, problem) in self.stores().iter().flat_map(|it| it.problems()) {
-            let has_it = |marker: Marker| marker.stores().any(|it| it == database);
-            let is_used = self.rules.listed.contains(database) || self.markers().any(has_it);
-            problems.extend(is_used.then_some(problem));
+            problems.extend(self.uses(database).then_some(problem));
+        }
+        if let Some(node) = self.node.upgrade().filter(|_| problems.is_empty()) {
+            let used = node.stores.databases().filter(|it| self.uses(it));
+            problems.extend(used.filter_map(|it| node.agreement.problem(it)));
         }
         problems
+    }
+
+    /// Returns whether the file lists a database for the name, or a marker names it.
+    fn uses(&self, database: &StoreName) -> bool {
+        let has_it = |marker: Marker| marker.stores().any(|it| it == database);
+        self.rules.listed.contains(database) || self.markers().any(has_it)
     }
 
     /// Returns the databases that the markers name.
@@ -238,195 +295,27 @@ impl HostedName {
     }
 
     /// Returns the marker of a shard in this node's replica, which may lag behind.
-    fn marker(&self, shard: &ResourceId) -> Option<Marker> {
+    pub(super) fn marker(&self, shard: &ResourceId) -> Option<Marker> {
         let replica = self.node.upgrade()?.replica.borrow().clone()?;
         let state = replica.read(|acceptor, _, _| acceptor.saved(shard)?.state.clone())?;
         Marker::peek(state.shape, &state.bytes)
     }
 
-    fn markers(&self) -> impl Iterator<Item = Marker> {
+    pub(super) fn markers(&self) -> impl Iterator<Item = Marker> {
         self.shards.iter().filter_map(|it| self.marker(it))
+    }
+
+    /// Returns whether no node of the previous release can hold a shard any more.
+    pub(super) fn is_upgraded(&self) -> bool {
+        let replica = self
+            .node
+            .upgrade()
+            .and_then(|it| it.replica.borrow().clone());
+        replica.is_some_and(|it| crate::upgrade::is_complete(it.format_version()))
     }
 
     pub(super) fn stores(&self) -> Result<Arc<Stores>, SaveError> {
         let node = self.node.upgrade().ok_or(SaveError::InDoubt)?;
         Ok(Arc::clone(&node.stores))
-    }
-}
-
-/// The backend of one shard under one lease.
-struct NodeBackend {
-    rows: LeaseRows,
-    name: Arc<HostedName>,
-    number: usize,
-    shard: ResourceId,
-    clock: ClusterTime,
-    problems: Arc<LeaseProblems>,
-    lease: ShardLease,
-    actors: Arc<dyn ShardFactory>,
-}
-
-impl ShardBackend for NodeBackend {
-    fn first_database(&self) -> Storing<Option<StoreName>> {
-        let (name, number) = (Arc::clone(&self.name), self.number);
-        Box::pin(async move {
-            let listed = &name.rules.listed[..];
-            let listed = listed.strip_prefix(&[StoreName::Regions]).unwrap_or(listed);
-            if listed.is_empty() && name.markers().any(|it| it.has_named_database()) {
-                let why = "other shards are in named databases, and this node's file does not list \
-                           them; add the key `databases`";
-                return Err(SaveError::Failed(why.to_owned()));
-            }
-            let shard = (number, &name.shards[number]);
-            let found = name.stores()?.first_database(shard, listed).await?;
-            if let Some(check) = name.compare_databases.get().filter(|_| found.is_some()) {
-                check(listed.iter().cloned().collect()).await?;
-            }
-            Ok(found)
-        })
-    }
-
-    fn first_store(&self) -> Task<StoreName> {
-        let (name, shard, named) = (
-            Arc::clone(&self.name),
-            self.shard.clone(),
-            self.named_store(),
-        );
-        Box::pin(async move {
-            // The holder of the first shard chooses the store for all shards, so that they get the
-            // same store even if the configurations of the nodes differ.
-            if shard == name.shards[0] {
-                return named;
-            }
-            loop {
-                if let Some(first) = name.marker(&name.shards[0]) {
-                    return first.store;
-                }
-                tokio::time::sleep(FIRST_MARKER_PAUSE).await;
-            }
-        })
-    }
-
-    fn why_no_store(&self) -> Task<SaveError> {
-        let stores = self.name.node.upgrade().map(|it| Arc::clone(&it.stores));
-        Box::pin(async move {
-            match stores {
-                Some(stores) => stores.why_no_store().await,
-                None => SaveError::InDoubt,
-            }
-        })
-    }
-
-    fn named_store(&self) -> StoreName {
-        self.name.rules.named.clone().unwrap_or(StoreName::Regions)
-    }
-
-    fn refusal(&self, marker: &Marker) -> Option<String> {
-        self.name.rules.refusal(marker)
-    }
-
-    fn claim(&self, store: &StoreName, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
-        let (stores, epoch) = (self.name.stores(), Epoch(self.lease.epoch()));
-        let (store, shard) = (store.clone(), self.shard.clone());
-        Box::pin(async move { stores?.claim(&store, &shard, epoch, known).await })
-    }
-
-    fn confinement(&self, store: &StoreName) -> Confinement {
-        self.name.rules.confinement(store)
-    }
-
-    fn presence(&self, store: &StoreName) -> Option<Storing<ShardPresence>> {
-        let stores = self.name.stores().ok()?;
-        Some(stores.database(store).ok()?.presence(&self.shard))
-    }
-
-    fn release(&self, store: &StoreName, identity: StoreIdentity) -> Storing<()> {
-        let (stores, epoch) = (self.name.stores(), Epoch(self.lease.epoch()));
-        let (store, shard) = (store.clone(), self.shard.clone());
-        Box::pin(async move {
-            stores?
-                .database(&store)?
-                .release(&shard, epoch, identity)
-                .await
-        })
-    }
-
-    fn open(
-        &self,
-        store: &StoreName,
-        identity: StoreIdentity,
-    ) -> Result<Arc<dyn ShardStore>, SaveError> {
-        let node = self.name.node.upgrade().ok_or(SaveError::InDoubt)?;
-        let actors = Arc::clone(&self.actors);
-        let view = move |key: &str, record: &Record| actors.view(key, record);
-        let store = node.stores.get(store, identity, Some(Arc::new(view)))?;
-        Ok(store.open(&self.shard, Epoch(self.lease.epoch())))
-    }
-
-    fn open_rows(
-        &self,
-        store: &StoreName,
-        identity: StoreIdentity,
-    ) -> Result<Arc<dyn ShardStore>, SaveError> {
-        let node = self.name.node.upgrade().ok_or(SaveError::InDoubt)?;
-        node.stores
-            .open_rows(store, identity, &self.shard, Epoch(self.lease.epoch()))
-    }
-
-    fn inherits_rows(&self, store: &StoreName) -> Storing<bool> {
-        let (stores, store, shard) = (self.name.stores(), store.clone(), self.shard.clone());
-        Box::pin(async move {
-            Ok(
-                store != StoreName::Regions
-                    && stores?.row_totals(&store, &shard).await?.records > 0,
-            )
-        })
-    }
-
-    fn rows(&self) -> &LeaseRows {
-        &self.rows
-    }
-
-    fn now(&self) -> Task<WallTime> {
-        let clock = self.clock.clone();
-        Box::pin(async move { clock.now().await })
-    }
-
-    fn has_passed(&self, time: WallTime) -> Task<Option<bool>> {
-        let clock = self.clock.clone();
-        Box::pin(async move { clock.has_passed(time).await })
-    }
-
-    fn lifetime(&self, key: &str) -> Option<Duration> {
-        self.actors.lifetime(key)
-    }
-
-    fn view(&self, key: &str, record: &Record) -> Option<String> {
-        self.actors.view(key, record)
-    }
-
-    fn has_several_databases(&self) -> bool {
-        self.name.rules.listed.len() > 1
-    }
-
-    fn indexes(&self) -> &[IndexFunction] {
-        // A node that is paused for a restore keeps no indexes. The next holder fills them.
-        if self.name.is_paused {
-            &[]
-        } else {
-            self.actors.indexes()
-        }
-    }
-
-    fn problems(&self) -> &LeaseProblems {
-        &self.problems
-    }
-
-    fn is_lease_valid(&self) -> bool {
-        self.lease.is_valid()
-    }
-
-    fn move_permits(&self) -> &Semaphore {
-        &self.name.limits.moves
     }
 }

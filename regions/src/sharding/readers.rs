@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use quorate::durable::{Lease, SaveError};
 use quorate::host::erased;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Notify};
 use tokio::time::Instant;
 
 use crate::hosting::{LeaseStore, RecordTypes, Shapes};
@@ -47,6 +47,8 @@ pub(crate) struct ShardData {
     pub(super) store: Arc<LeaseStore>,
     pub(super) lease: Lease,
     pub(super) start_filter: StartFilter,
+    /// Notified when the lease must end without any further save.
+    pub(super) end_of_lease: Notify,
     last_search: Mutex<Option<Search>>,
     has_any_started: AtomicBool,
     failed_starts: AtomicU64,
@@ -96,6 +98,7 @@ impl ShardData {
             types,
             store,
             start_filter: StartFilter::default(),
+            end_of_lease: Notify::new(),
             last_search: Mutex::default(),
             has_any_started: AtomicBool::new(false),
             failed_starts: AtomicU64::new(0),

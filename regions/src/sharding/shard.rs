@@ -82,6 +82,7 @@ impl Shard {
         Arc::clone(&self.held).shut_down().await;
         while self.requests.join_next().await.is_some() {}
         Arc::clone(&self.held).finish().await;
+        self.held.data().records.remember_writes().await;
     }
 
     /// Returns the address of the key's actor, and starts a keyed actor if it does not run.
@@ -301,6 +302,20 @@ impl Shard {
             encoded(&(stores.database(&store)?.id().await?, &stores.node))
         };
         self.spawn(async move { reply.send(answer.await) });
+    }
+
+    /// See [`ShardRecords::accept_loss`].
+    pub(crate) fn accept_loss(&mut self, reply: ReplyPort<EncodedAnswer>) {
+        let held = Arc::clone(&self.held);
+        self.spawn(async move {
+            let accepted = held.data().records.accept_loss().await;
+            // After an error, some stores may be closed too.
+            let must_end = accepted != Ok(false);
+            reply.send(accepted.map_err(Refused::from).and_then(|it| encoded(&it)));
+            if must_end {
+                held.data().end_of_lease.notify_one();
+            }
+        });
     }
 }
 

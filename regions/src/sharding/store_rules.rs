@@ -4,19 +4,25 @@
 //! The *marker* of a shard is its own saved state, which names the store that has its records. A
 //! *confinement* lists the only regions in which that data may be stored.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::config::{Config, Confinement, RegionName, StoreName};
 use crate::hosting::Shapes;
-use crate::id::PlaceName;
+use crate::id::{PlaceName, Scope};
 use crate::persistence::Marker;
+
+/// The regions whose nodes may hold the shards of a name. Only those nodes need the same database.
+pub(super) type Homes = BTreeSet<RegionName>;
 
 /// The stores in which this node runs one name in one place.
 #[derive(Default)]
 pub(crate) struct StoreRules {
     /// The name with its place, such as `carts@eu`. `section` is its section in the file.
     label: &'static str,
-    section: &'static str,
+    pub(super) section: &'static str,
+    /// The entry of `places`.
+    pub(super) place: Option<PlaceName>,
+    pub(super) homes: Homes,
     region: Option<RegionName>,
     /// The value of `store` in the name's section of the file.
     pub(super) named: Option<StoreName>,
@@ -24,8 +30,9 @@ pub(crate) struct StoreRules {
     pub(super) listed: Vec<StoreName>,
     /// The stores that the file describes.
     described: BTreeMap<StoreName, Confinement>,
-    /// Whether the file confines the place. `is_demanded` says whether the program requires that.
-    pub(super) is_confined: bool,
+    /// The regions to which the file confines the place.
+    pub(super) confined_to: Confinement,
+    /// Whether the program requires a confinement.
     is_demanded: bool,
 }
 
@@ -33,24 +40,38 @@ impl StoreRules {
     pub(crate) fn new(
         config: &Config,
         (label, section): (&'static str, &'static str),
-        place: Option<&PlaceName>,
+        (entry, scope): (Option<&(PlaceName, Vec<RegionName>)>, &Scope),
         is_demanded: bool,
     ) -> Self {
-        let listed = config.listed_stores(section, place).to_vec();
-        let first = listed.first().and_then(|it| config.databases().get(it));
+        let place = entry.map(|(place, _)| place).or(scope.region());
+        let homes = match (entry, scope.region()) {
+            (Some((_, regions)), _) => regions.clone(),
+            (None, Some(region)) => vec![region.clone()],
+            (None, None) => config.singleton(section).home,
+        };
         let databases = config.databases().iter();
         let databases = databases.map(|(name, it)| (name.clone(), it.confinement.clone()));
         let regions = (StoreName::Regions, Confinement::default());
         Self {
             label,
             section,
+            place: entry.map(|(place, _)| place.clone()),
+            homes: homes.into_iter().collect(),
             region: Some(config.node.region.clone()),
             named: config.stores().names.get(section).map(|it| (*it).into()),
-            listed,
+            listed: config.listed_stores(section, place).to_vec(),
             described: databases.chain([regions]).collect(),
-            is_confined: first.is_some_and(|it| it.confinement.is_confined()),
+            confined_to: config.confinement(section, place),
             is_demanded,
         }
+    }
+
+    pub(super) fn is_home(&self) -> bool {
+        (self.region.as_ref()).is_some_and(|it| self.homes.contains(it))
+    }
+
+    pub(super) fn is_confined(&self) -> bool {
+        self.confined_to.is_confined()
     }
 
     /// Returns the stores to which this node may connect.
@@ -67,7 +88,7 @@ impl StoreRules {
             self.named.as_ref().is_none_or(|it| it == store) && self.meets_demand(store)
         };
         let shapes = program.with_stores(self.reached(), may_save);
-        shapes.with_confinement(self.is_confined)
+        shapes.with_confinement(self.is_confined())
     }
 
     fn meets_demand(&self, store: &StoreName) -> bool {
@@ -111,7 +132,7 @@ impl StoreRules {
         let confinement = &marker.confinement;
         let why = if !self.is_within(confinement) {
             format!("they are confined to {confinement}; list only those regions for the place")
-        } else if confinement.is_confined() && !self.is_confined {
+        } else if confinement.is_confined() && !self.is_confined() {
             format!(
                 "they are confined to {confinement}, and its file does not confine the place; \
                  [singletons.{section}] needs `databases` whose sections have `regions`"
@@ -135,7 +156,7 @@ impl StoreRules {
             let list: Vec<_> = self.listed.iter().map(ToString::to_string).collect();
             format!("`quorate move-records {name} --to {}`", list.join(","))
         };
-        if self.is_confined && !recorded.is_confined() {
+        if self.is_confined() && !recorded.is_confined() {
             Some(format!(
                 "the file confines {name}, and its records in {store} are not confined; run {}",
                 command()

@@ -8,8 +8,8 @@ use crate::id::{ConfigVersion, Epoch, HostPort, MemberName, RegionName, Resource
 use crate::lease::Time;
 use crate::placement::{Campaign, address};
 use crate::report::{
-    ClusterView, History, HolderStatus, Loss, MemberNote, MemberStatus, Move, PlannedMove,
-    SingletonStatus, Status, other_rules, other_settings,
+    ClusterView, History, HolderStatus, Loss, MemberNote, MemberStatus, Move, OtherNode,
+    OtherNodes, PlannedMove, SingletonStatus, Status, other_rules, other_settings,
 };
 
 use super::context::ManagerContext;
@@ -181,7 +181,30 @@ impl<'a> Answers<'a> {
         digests.collect()
     }
 
-    /// Returns each region with the notes of its live members; `None` before the cluster has formed.
+    /// Returns the other live nodes.
+    pub(super) fn other_nodes(&self) -> OtherNodes {
+        let (now, members) = (self.cx.now(), self.around.members());
+        let others = members.all(now).map(|(_, it)| it.process);
+        let others = others.filter(|it| *it != self.around.own().process);
+        let nodes = others.filter_map(|process| {
+            let (name, address) = members.locate(process)?;
+            Some(OtherNode {
+                process,
+                name,
+                address,
+            })
+        });
+        let regions = || self.cx.region_set().regions.keys();
+        let has_record = |region| members.live(now, region).any(|it| it.record.is_some());
+        OtherNodes {
+            nodes: nodes.collect(),
+            is_complete: self.cx.region_set().version >= ConfigVersion::FIRST
+                && regions().all(|it| members.is_reliable(now, it)),
+            absent_region: regions().find(|it| !has_record(it)).cloned(),
+        }
+    }
+
+    /// Returns each region with the notes of its live members; `None` before the cluster forms.
     pub(super) fn notes(&self) -> Option<BTreeMap<&RegionName, Vec<MemberNote>>> {
         let set = Some(self.cx.region_set()).filter(|it| it.version >= ConfigVersion::FIRST)?;
         let regions = set.regions.keys().map(|region| {

@@ -34,6 +34,10 @@ impl HostedSingleton {
                 .map(drop)
                 .map_err(|it| StartError::Failed(ExitReason::error(it)));
         }
+        if let Some(check) = &self.start_check {
+            let checked = check().await;
+            checked.map_err(|it| StartError::Failed(ExitReason::error(it)))?;
+        }
         let started = Arc::clone(&self).spawn(lease, Some(store)).await;
         if started.is_err() {
             let wanted = || self.wanted_until.lock().filter(|it| *it > Instant::now());

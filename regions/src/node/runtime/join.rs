@@ -155,6 +155,7 @@ impl NodeRuntime {
             access: self.access.clone(),
             joined: joined_sender,
             view: view_sender,
+            others: self.others.clone(),
             rejection: self.rejection.clone(),
         };
         let clock = HostClock::start(ClockRole::Holder, drift);

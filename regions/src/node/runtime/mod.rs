@@ -50,6 +50,7 @@ use crate::os::random;
 use crate::os::thread::Thread;
 use crate::persistence::{QuorumStore, Stores};
 use crate::replica::{CheckedDir, StartError};
+use crate::report::OtherNodes;
 use crate::rpc::{
     APP, AddressBook, DISK_REPORTER, DiskReporter, FORMATION_CALLS_MAX, LEASE, OwnDisk, OwnNode,
     OwnReplica, RegionBook, RemoteActors, RemoteRegions, STORE, Sessions, VOTER, Voter,
@@ -94,6 +95,7 @@ pub(crate) struct NodeRuntime {
     pub(super) controller: mpsc::Sender<ControllerInput>,
     /// The reason, if a problem with certificates keeps this node from reaching its cluster.
     pub(super) rejection: watch::Sender<Option<String>>,
+    pub(super) others: watch::Sender<OtherNodes>,
     pub(super) listener: Listener,
     // Dropped last: the parts above use these threads.
     lease_thread: Thread,
@@ -294,6 +296,7 @@ impl NodeRuntime {
             controller_failed,
             controller: inputs_sender,
             rejection: watch::Sender::default(),
+            others: watch::Sender::default(),
             listener,
             lease_thread,
             _replica_thread: replica_thread,

@@ -14,7 +14,7 @@
 //! even a full map leaves room for the marker. In other stages no release reads records from the
 //! map, so the map can carry the hold of a restore (B14).
 //!
-//! The three fields that serde skips stand just before the map (P2).
+//! The fields that serde skips stand just before the map (P2).
 
 use quorate::durable::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
@@ -22,10 +22,11 @@ use serde::{Deserialize, Serialize};
 use crate::config::{Confinement, StoreName};
 use crate::format::{self, DecodeError, FormatVersion};
 use crate::hosting::{HoldForm, Shapes, SplitState};
-use crate::persistence::StoreIdentity;
+use crate::persistence::{StoreClaim, StoreIdentity};
 use crate::records::MARKER_SHAPE;
 
-use super::upgrade::{SavedStates, complete_old_marker};
+use super::memory::DatabaseMemory;
+use super::upgrade::{SavedStates, complete_old_marker, encode_without_memory, has_memory};
 
 /// The place of a shard's records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,6 +44,8 @@ pub(crate) struct Marker {
     pub(crate) source_identity: StoreIdentity,
     #[serde(skip)]
     pub(crate) confinement: Confinement,
+    #[serde(skip)]
+    pub(crate) memory: DatabaseMemory,
 }
 
 /// The progress of a move to the marker's store.
@@ -74,6 +77,7 @@ impl Marker {
             has_rows: false,
             source_identity: StoreIdentity::default(),
             confinement,
+            memory: DatabaseMemory::default(),
         }
     }
 
@@ -92,6 +96,16 @@ impl Marker {
             _ => self.source(),
         };
         left.into_iter().chain([&self.store])
+    }
+
+    /// Returns the claims on the records and on the rows in one of the marker's stores.
+    pub(crate) fn claims(&self, store: &StoreName) -> [StoreClaim; 2] {
+        let (identity, written) = if *store == self.store {
+            (self.identity, self.memory.written)
+        } else {
+            (self.source_identity, self.memory.source_written)
+        };
+        [written.records, written.rows].map(|written| StoreClaim { identity, written })
     }
 
     /// Adds the capabilities that a node needs to run the shard.
@@ -120,12 +134,14 @@ impl Marker {
                 self.confinement
             )));
         }
+        let (stage, memory) = if to == self.store {
+            (MoveStage::Settled, self.memory)
+        } else {
+            (MoveStage::Copying(self.store.clone()), self.memory.moved())
+        };
         Ok(Self {
-            stage: if to == self.store {
-                MoveStage::Settled
-            } else {
-                MoveStage::Copying(self.store.clone())
-            },
+            stage,
+            memory,
             store: to,
             source_identity: self.identity,
             confinement: new.unwrap_or_default(),
@@ -176,12 +192,17 @@ impl Marker {
             ((it.has_rows, it.source_identity, it.confinement), rest) =
                 postcard::take_from_bytes(rest).map_err(malformed)?;
         }
+        if has_memory(version) {
+            (it.memory, rest) = postcard::take_from_bytes(rest).map_err(malformed)?;
+        }
         Ok((it, rest))
     }
 
     pub(super) fn encode(&self, frozen: &SavedStates) -> Result<StoredState, SaveError> {
         let skipped = (self.has_rows, self.source_identity, &self.confinement);
-        let bytes = format::encode(FormatVersion::BASELINE, &(self, skipped, frozen));
+        let bytes = encode_without_memory(self, &(self, skipped, frozen)).unwrap_or_else(|| {
+            format::encode(FormatVersion::NEWEST, &(self, skipped, self.memory, frozen))
+        });
         Ok(StoredState {
             shape: MARKER_SHAPE,
             bytes: bytes.map_err(|error| SaveError::Failed(error.to_string()))?,

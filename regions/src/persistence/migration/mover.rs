@@ -7,20 +7,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use quorate::durable::{SaveError, StateStore};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::backoff::Backoff;
 use crate::config::{Confinement, StoreName};
+use crate::persistence::StoreIdentity;
 use crate::persistence::rows::{RowCleaner, RowLayout};
 use crate::persistence::shard_records::{ShardRecords, StoreAccess};
-use crate::persistence::{ShardPresence, ShardStore, StoreIdentity};
-use crate::records::Agenda;
 
-use super::layout::{BLANK_EXPIRY, StoreLayout, is_blank};
+use super::layout::StoreLayout;
 use super::marker::{Marker, MoveStage};
+use super::memory::{MemoryKeeper, SaveNow};
+use super::open_stores::OpenStores;
 use super::spread::same_database;
+use super::stage_work::StageWork;
 use super::upgrade::SavedStates;
 
 /// The pause after a failed step. It doubles up to the maximum.
@@ -29,8 +30,6 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// The time for which a new shard waits to learn the store of the first shard of its name, if this
 /// node's file names no database.
 const FIRST_SHARD_WAIT: Duration = Duration::from_millis(500);
-/// The number of keys that are copied or deleted as one batch.
-const PAGE_KEYS: u16 = 128;
 
 /// An operator's request to move one shard.
 pub(in crate::persistence) struct MoveRequest {
@@ -46,10 +45,8 @@ pub(in crate::persistence) struct Mover {
     /// The store of the shard's singleton.
     state: Arc<dyn StateStore>,
     requests: mpsc::Receiver<MoveRequest>,
-    /// The open stores. Each is opened only once in an epoch, because an open store numbers the
-    /// saves of that epoch, and a second one would use the same numbers again.
-    opened: Vec<(StoreName, Arc<dyn ShardStore>)>,
-    opened_rows: Vec<(StoreName, Arc<dyn ShardStore>)>,
+    stores: OpenStores,
+    memory: MemoryKeeper,
     has_cleaner: bool,
 }
 
@@ -58,13 +55,15 @@ impl Mover {
         records: Arc<ShardRecords>,
         state: Arc<dyn StateStore>,
         requests: mpsc::Receiver<MoveRequest>,
+        memory_requests: mpsc::Receiver<SaveNow>,
     ) -> Self {
+        let backend = || Arc::clone(&records.backend);
         Self {
+            stores: OpenStores::new(backend()),
+            memory: MemoryKeeper::new(backend(), Arc::clone(&state), memory_requests),
             records,
             state,
             requests,
-            opened: Vec::new(),
-            opened_rows: Vec::new(),
             has_cleaner: false,
         }
     }
@@ -99,6 +98,12 @@ impl Mover {
     async fn open(&mut self) -> Result<StoreAccess, SaveError> {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
         if let Some(marker) = marker {
+            let backend = &self.records.backend;
+            if backend.refusal(&marker).is_none() {
+                for store in marker.source().into_iter().chain([&marker.store]) {
+                    backend.check_database(store, &marker).await?;
+                }
+            }
             return self.access(marker, map);
         }
         let store = self.first_store().await?;
@@ -110,7 +115,9 @@ impl Mover {
         if let Some(why) = self.records.backend.refusal(&marker) {
             return Ok(StoreAccess::Refused(marker, why));
         }
+        self.records.backend.check_new(&marker.store).await?;
         let marker = self.claim(marker, None).await?;
+        let marker = self.memory.update(marker, &self.stores);
         match self.state.save(Some(marker.encode(&map)?)).await {
             Ok(()) => self.access(marker, map),
             Err(error) => self.reload(error).await,
@@ -145,10 +152,21 @@ impl Mover {
     /// Does the work of the present stage, and saves the marker of the next one.
     async fn advance(&mut self, layout: &StoreLayout) -> Result<(), SaveError> {
         let (marker, backend) = (layout.marker.clone(), Arc::clone(&self.records.backend));
+        let work = StageWork {
+            records: &self.records,
+            stores: &self.stores,
+        };
+        let is_settled = marker.stage == MoveStage::Settled;
         let request = tokio::select! {
             biased;
             () = backend.rows().wanted(), if !marker.has_rows => return self.add_rows(layout).await,
-            request = self.work(&marker, layout) => request?,
+            done = work.run(layout), if !is_settled => done.map(|()| None)?,
+            request = self.requests.recv(), if is_settled => Some(request.ok_or(SaveError::InDoubt)?),
+            error = self.memory.run(layout, &self.stores) => {
+                // The load decides the outcome of the failed save, which changed only the memory.
+                self.state.load().await?;
+                return Err(error);
+            }
         };
         let Some(request) = request else {
             return self.switch(marker.next()).await;
@@ -161,36 +179,6 @@ impl Mover {
         Ok(())
     }
 
-    /// Does the work of a stage, or waits for the next move. The future may be dropped at any time.
-    async fn work(
-        &mut self,
-        marker: &Marker,
-        layout: &StoreLayout,
-    ) -> Result<Option<MoveRequest>, SaveError> {
-        if let Some(source) = &layout.source {
-            let records = &self.records;
-            let copy = |key: String| async move {
-                records.load_or_copy(layout, &key, false).await.map(drop)
-            };
-            self.for_all_keys(source, copy).await?;
-            if let Some(rows) = &layout.rows {
-                rows.copy(records.backend.rows()).await?;
-            }
-        } else if let MoveStage::Cleaning(source) = &marker.stage {
-            self.delete_blanks(&layout.store).await?;
-            if let Some(rows) = &layout.rows {
-                // Listing the agenda also deletes the blank rows.
-                rows.agenda(None, 1).await?;
-            }
-            if let Some(source) = source {
-                self.leave(source, marker).await?;
-            }
-        } else {
-            return Ok(Some(self.requests.recv().await.ok_or(SaveError::InDoubt)?));
-        }
-        Ok(None)
-    }
-
     /// Sets `has_rows` in the marker. Requests need not wait, because their stores do not change.
     async fn add_rows(&mut self, layout: &StoreLayout) -> Result<(), SaveError> {
         let marker = Marker {
@@ -199,30 +187,6 @@ impl Mover {
         };
         let map = layout.map.as_deref().cloned().unwrap_or_default();
         self.save_marker(marker, map).await
-    }
-
-    /// Empties the source of a move. A store that is no longer configured keeps its records.
-    async fn leave(&mut self, source: &StoreName, marker: &Marker) -> Result<(), SaveError> {
-        let (backend, identity) = (Arc::clone(&self.records.backend), marker.source_identity);
-        // The next marker forgets this identity, so a move back needs a new claim (P3).
-        let releases = marker.has_named_database() && *source != StoreName::Regions;
-        if let Some(presence) = backend.presence(source).filter(|_| releases)
-            && presence.await? == ShardPresence::Absent
-        {
-            self.close(source);
-            return Ok(());
-        }
-        let Ok(store) = self.store(source, identity) else {
-            tracing::warn!(%source, "this node does not reach the store that a shard has left; delete the shard's old records there");
-            return Ok(());
-        };
-        self.clear(&store).await?;
-        self.clear_rows(source, identity, marker).await?;
-        if releases {
-            self.close(source);
-            backend.release(source, identity).await?;
-        }
-        Ok(())
     }
 
     async fn begin_move(
@@ -241,10 +205,10 @@ impl Mover {
         if marker.identity != from.identity {
             // The target is new and empty. Do not open it before the marker is saved: an opened
             // claim is final, so a retry after a failed save could not claim the target.
-            self.close(&to);
+            self.stores.close(&to);
             if to.is_named() && !are_databases && from.identity != StoreIdentity::default() {
                 // A move from `[postgres]` has left a claim there, which would block a move back.
-                self.close(&StoreName::Postgres);
+                self.stores.close(&StoreName::Postgres);
                 let backend = &self.records.backend;
                 drop(backend.release(&StoreName::Postgres, from.identity).await);
             }
@@ -252,11 +216,18 @@ impl Mover {
             return Err(SaveError::Failed(same_database(&from.store, &to)));
         } else {
             // Clear the target: a leftover record would hide the source's, or revive a deleted key.
-            let target = self.store(&to, marker.identity)?;
-            self.clear(&target).await?;
+            let target = self.stores.records(&to, &marker)?;
+            self.work().clear(&target).await?;
         }
-        self.clear_rows(&to, marker.identity, &marker).await?;
+        self.work().clear_rows(&to, &marker).await?;
         self.switch(marker).await
+    }
+
+    fn work(&self) -> StageWork<'_> {
+        StageWork {
+            records: &self.records,
+            stores: &self.stores,
+        }
     }
 
     /// Fails if this node may not run the shard with a new marker.
@@ -267,12 +238,13 @@ impl Mover {
 
     /// Prepares the store of a new marker, and returns the marker with the store's identity.
     async fn claim(
-        &self,
+        &mut self,
         marker: Marker,
         known: Option<StoreIdentity>,
     ) -> Result<Marker, SaveError> {
         self.check(&marker)?;
-        let identity = self.records.backend.claim(&marker.store, known).await?;
+        let identity = self.records.backend.claim(&marker, known).await?;
+        self.memory.introduce(&marker).await?;
         let present = marker.source().unwrap_or(&marker.store);
         let has_rows = marker.has_rows || self.records.backend.inherits_rows(present).await?;
         Ok(Marker {
@@ -290,6 +262,7 @@ impl Mover {
     }
 
     async fn save_marker(&mut self, marker: Marker, map: SavedStates) -> Result<(), SaveError> {
+        let marker = self.memory.update(marker, &self.stores);
         let saved = self.state.save(Some(marker.encode(&map)?)).await;
         let access = match saved.clone() {
             Ok(()) => self.access(marker, map),
@@ -318,11 +291,11 @@ impl Mover {
         }
         let map = (marker.stage == MoveStage::Importing).then(|| Arc::new(map));
         let source = match marker.source() {
-            Some(source) => Some(self.store(source, marker.source_identity)?),
+            Some(source) => Some(self.stores.records(source, &marker)?),
             None => map.clone().map(|map| map as _),
         };
         Ok(StoreAccess::Open(Arc::new(StoreLayout {
-            store: self.store(&marker.store, marker.identity)?,
+            store: self.stores.records(&marker.store, &marker)?,
             source,
             map,
             rows: self.open_rows(&marker)?,
@@ -334,125 +307,13 @@ impl Mover {
         if !marker.has_rows {
             return Ok(None);
         }
-        let store = self.row_store(&marker.store, marker.identity)?;
-        let source = marker
-            .source()
-            .map(|it| self.row_store(it, marker.source_identity));
+        let store = self.stores.rows(&marker.store, marker)?;
+        let source = marker.source().map(|it| self.stores.rows(it, marker));
         if !std::mem::replace(&mut self.has_cleaner, true) {
             self.records.backend.rows().want();
             self.records
                 .spawn(RowCleaner::run(Arc::clone(&self.records) as _));
         }
         Ok(Some(Arc::new(RowLayout::new(store, source.transpose()?))))
-    }
-
-    fn row_store(
-        &mut self,
-        name: &StoreName,
-        identity: StoreIdentity,
-    ) -> Result<Arc<dyn ShardStore>, SaveError> {
-        if let Some((_, store)) = self.opened_rows.iter().find(|it| it.0 == *name) {
-            return Ok(Arc::clone(store));
-        }
-        let store = self.records.backend.open_rows(name, identity)?;
-        self.opened_rows.push((name.clone(), Arc::clone(&store)));
-        Ok(store)
-    }
-
-    async fn clear_rows(
-        &mut self,
-        name: &StoreName,
-        identity: StoreIdentity,
-        marker: &Marker,
-    ) -> Result<(), SaveError> {
-        if !marker.has_rows {
-            return Ok(());
-        }
-        let store = self.row_store(name, identity)?;
-        RowLayout::clear(&*store, self.records.backend.rows()).await
-    }
-
-    fn store(
-        &mut self,
-        name: &StoreName,
-        identity: StoreIdentity,
-    ) -> Result<Arc<dyn ShardStore>, SaveError> {
-        if let Some((_, store)) = self.opened.iter().find(|it| it.0 == *name) {
-            return Ok(Arc::clone(store));
-        }
-        let store = self.records.backend.open(name, identity)?;
-        self.opened.push((name.clone(), Arc::clone(&store)));
-        Ok(store)
-    }
-
-    /// Closes a database that no request uses.
-    fn close(&mut self, name: &StoreName) {
-        for opened in [&mut self.opened, &mut self.opened_rows] {
-            for (_, store) in opened.extract_if(.., |it| it.0 == *name) {
-                store.close();
-            }
-        }
-    }
-
-    /// Deletes all records of a store that no request uses.
-    async fn clear(&self, store: &Arc<dyn ShardStore>) -> Result<(), SaveError> {
-        self.for_all_keys(store, |key| store.save(&key, None)).await
-    }
-
-    async fn delete_blanks(&self, store: &Arc<dyn ShardStore>) -> Result<(), SaveError> {
-        let delete = |key: String| async move {
-            let _guard = self.records.locks.lock(&key).await;
-            match store.load(&key).await?.record {
-                Some(record) if is_blank(&record) => store.save(&key, None).await,
-                _ => Ok(()),
-            }
-        };
-        let mut after = None;
-        loop {
-            let mut page = store.due(Agenda::Expiries, after, PAGE_KEYS).await?;
-            page.entries.retain(|(time, _)| *time == BLANK_EXPIRY);
-            after = page.entries.last().filter(|_| page.has_more).cloned();
-            let keys = page.entries.into_iter().map(|(_, key)| key).collect();
-            self.for_each(keys, &delete).await?;
-            if after.is_none() {
-                return Ok(());
-            }
-        }
-    }
-
-    async fn for_all_keys<F: Future<Output = Result<(), SaveError>>>(
-        &self,
-        store: &Arc<dyn ShardStore>,
-        work: impl Fn(String) -> F,
-    ) -> Result<(), SaveError> {
-        let mut next = Some(String::new());
-        while let Some(from) = next {
-            let page = store.keys(&from, PAGE_KEYS).await?;
-            self.for_each(page.keys, &work).await?;
-            self.records.set_failure(None);
-            next = page.next;
-        }
-        Ok(())
-    }
-
-    async fn for_each<F: Future<Output = Result<(), SaveError>>>(
-        &self,
-        keys: Vec<String>,
-        work: &impl Fn(String) -> F,
-    ) -> Result<(), SaveError> {
-        let with_permit = |key| async move {
-            let _permit = self.records.backend.move_permits().acquire().await;
-            work(key).await
-        };
-        try_join_all(keys.into_iter().map(with_permit)).await?;
-        Ok(())
-    }
-}
-
-impl Drop for Mover {
-    fn drop(&mut self) {
-        for (_, store) in self.opened.iter().chain(&self.opened_rows) {
-            store.close();
-        }
     }
 }

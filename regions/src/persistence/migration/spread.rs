@@ -34,7 +34,7 @@ pub(crate) enum ShardPresence {
 }
 
 /// A random number that identifies a database. It is stored there when a node first asks for it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct DatabaseId(pub(crate) i64);
 
 impl MoveOrder {

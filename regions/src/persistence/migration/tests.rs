@@ -6,6 +6,7 @@ mod lifetimes;
 mod rows;
 
 use std::collections::BTreeMap;
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,14 +23,14 @@ use crate::mutations::Mutation;
 use crate::persistence::backend::ShardBackend;
 use crate::persistence::convert::record_of;
 use crate::persistence::shard_records::ShardRecords;
-use crate::persistence::{KeyPage, LeaseRows, LoadedRecord, ShardStore, StoreIdentity};
+use crate::persistence::{KeyPage, LeaseRows, LoadedRecord, ShardStore, StoreClaim, StoreIdentity};
 use crate::records::{
     Agenda, DuePage, KeyRange, MARKER_SHAPE, Record, RecordPage, SavedShapes, WallTime,
 };
 use crate::report::Subject;
 
 use super::upgrade::SavedStates;
-use super::{Marker, MoveStage, ShardPresence, ShardStorage};
+use super::{DatabaseId, DatabaseMemory, Marker, MoveStage, ShardPresence, ShardStorage};
 
 const KEYS: [&str; 7] = ["", "a", "b", "c", "d", "e", "f"];
 /// A key of the old map that gets no request.
@@ -177,7 +178,7 @@ impl ShardStore for Holder {
 
 impl ShardBackend for Holder {
     fn first_database(&self) -> Storing<Option<StoreName>> {
-        Box::pin(std::future::ready(Ok(None)))
+        Box::pin(ready(Ok(None)))
     }
 
     fn confinement(&self, _: &StoreName) -> Confinement {
@@ -193,7 +194,7 @@ impl ShardBackend for Holder {
     }
 
     fn first_store(&self) -> Task<StoreName> {
-        Box::pin(std::future::ready(StoreName::Regions))
+        Box::pin(ready(StoreName::Regions))
     }
 
     fn why_no_store(&self) -> Task<SaveError> {
@@ -208,11 +209,27 @@ impl ShardBackend for Holder {
         None
     }
 
-    fn claim(&self, _: &StoreName, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
+    fn claim(&self, _: &Marker, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
         self.step(|_| known.unwrap_or_default())
     }
 
-    fn open(&self, store: &StoreName, _: StoreIdentity) -> Result<Arc<dyn ShardStore>, SaveError> {
+    fn check_new(&self, _: &StoreName) -> Storing<()> {
+        Box::pin(ready(Ok(())))
+    }
+
+    fn check_database(&self, _: &StoreName, _: &Marker) -> Storing<()> {
+        Box::pin(ready(Ok(())))
+    }
+
+    fn introduce(&self, _: &Marker) -> Storing<Option<DatabaseId>> {
+        Box::pin(ready(Ok(None)))
+    }
+
+    fn may_remember(&self) -> bool {
+        true
+    }
+
+    fn open(&self, store: &StoreName, _: StoreClaim) -> Result<Arc<dyn ShardStore>, SaveError> {
         Ok(Arc::new(Self {
             store: store.kind() as usize,
             ..self.clone()
@@ -222,7 +239,7 @@ impl ShardBackend for Holder {
     fn open_rows(
         &self,
         store: &StoreName,
-        _: StoreIdentity,
+        _: StoreClaim,
     ) -> Result<Arc<dyn ShardStore>, SaveError> {
         Ok(Arc::new(Self {
             store: 2 + store.kind() as usize,
@@ -231,7 +248,7 @@ impl ShardBackend for Holder {
     }
 
     fn inherits_rows(&self, _: &StoreName) -> Storing<bool> {
-        Box::pin(std::future::ready(Ok(false)))
+        Box::pin(ready(Ok(false)))
     }
 
     fn rows(&self) -> &LeaseRows {
@@ -239,11 +256,11 @@ impl ShardBackend for Holder {
     }
 
     fn now(&self) -> Task<WallTime> {
-        Box::pin(std::future::ready(IMPORT_TIME))
+        Box::pin(ready(IMPORT_TIME))
     }
 
     fn has_passed(&self, time: WallTime) -> Task<Option<bool>> {
-        Box::pin(std::future::ready(Some(time <= self.passed)))
+        Box::pin(ready(Some(time <= self.passed)))
     }
 
     fn lifetime(&self, _: &str) -> Option<Duration> {

@@ -127,7 +127,7 @@ impl From<tokio_postgres::Error> for DatabaseError {
 }
 
 /// Prefixes a message with the database's name. The database of `[postgres]` has no name.
-pub(super) fn about(database: &StoreName, sentence: String) -> String {
+fn about(database: &StoreName, sentence: String) -> String {
     match database {
         StoreName::Named(name) => format!("in the database {name}, {sentence}"),
         _ => sentence,

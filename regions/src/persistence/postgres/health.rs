@@ -1,13 +1,12 @@
 //! Collects the failures of all shards of a node, so that an outage is one line in the log.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate::host::Mutex;
 use tokio::time::Instant;
 
-use super::error::{DatabaseError, about};
+use super::error::DatabaseError;
 use crate::config::StoreName;
 
 /// The shortest time between two warnings of one kind.
@@ -22,9 +21,6 @@ pub(super) struct DatabaseHealth {
 #[derive(Default)]
 struct DatabaseFailures {
     present: Vec<Weak<DatabaseError>>,
-    /// The actor names for which the database has lost commits. Their actors may run on lost states
-    /// until the node restarts.
-    lost: BTreeSet<String>,
     warned_of_failure: Option<Instant>,
     warned_of_view: Option<Instant>,
 }
@@ -50,13 +46,6 @@ impl DatabaseHealth {
         error
     }
 
-    /// Reports that the database has lost commits of a name. The problem stays until a restart.
-    pub(super) fn report_loss(&self, name: &str) {
-        if self.failures.lock().lost.insert(name.to_owned()) {
-            tracing::error!("{}", about(&self.database, describe_loss(name)));
-        }
-    }
-
     pub(super) fn report_view(&self, name: &str, key: &str, reason: &str) {
         if may_warn(&mut self.failures.lock().warned_of_view) {
             tracing::warn!(
@@ -70,20 +59,9 @@ impl DatabaseHealth {
 
     pub(super) fn problem(&self) -> Option<String> {
         let failures = self.failures.lock();
-        if let Some(latest) = failures.present.iter().rev().find_map(Weak::upgrade) {
-            return Some(latest.describe(&self.database));
-        }
-        let lost: Vec<_> = failures.lost.iter().map(String::as_str).collect();
-        (!lost.is_empty()).then(|| about(&self.database, describe_loss(&lost.join(", "))))
+        let latest = failures.present.iter().rev().find_map(Weak::upgrade)?;
+        Some(latest.describe(&self.database))
     }
-}
-
-fn describe_loss(names: &str) -> String {
-    format!(
-        "PostgreSQL has lost commits of {names}, as after a fail-over to a standby that lagged, so \
-         confirmed saves may be missing; check the data, and restart the nodes so that no actor \
-         goes on from a lost state"
-    )
 }
 
 fn may_warn(warned: &mut Option<Instant>) -> bool {

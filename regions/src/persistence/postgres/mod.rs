@@ -9,7 +9,7 @@
 //!
 //! The holder remembers the last write counter that the database has confirmed, and its reads
 //! demand at least that value. So a standby that lags answers none of them, and a primary with a
-//! lower counter is known to have lost commits.
+//! lower counter is known to have lost commits. The marker passes the counter on to later holders.
 //!
 //! *Entries* are the rows that actors store apart from their states, such as those of tables. The
 //! entries of the actors of `shop/carts:17` are the records of a second shard,

@@ -1,14 +1,15 @@
 //! Reads and writes the database rows of one shard. Each method is one attempt without a time
 //! limit. `mod.rs` explains the terms owner, write counter, guard and entries.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use tokio_postgres::Row;
 
-use crate::id::{ClusterName, Epoch, ResourceId, Scope, ShardName};
+use crate::id::{ClusterName, Epoch, ResourceId, Scope, ShardName, label_of};
 use crate::lease::State;
-use crate::persistence::{KeyPage, ShardPresence, StoreIdentity};
+use crate::persistence::{KeyPage, ShardPresence, StoreIdentity, WriteCounter};
 use crate::records::{
     Agenda, DuePage, PAGE_KEYS_MAX, Record, SavedShapes, ShardTotals, ShardUsage, WallTime,
 };
@@ -28,6 +29,8 @@ pub(super) struct DatabaseRows {
     pub(super) name: String,
     /// The column `shard`, such as `shop/carts:17`.
     pub(super) shard: String,
+    /// The name by which operators know the shards, such as `carts@eu`.
+    label: String,
     /// If this shard stores the entries of another shard's actors, the name of that other shard.
     parent: Option<String>,
     owner: i64,
@@ -73,6 +76,7 @@ impl DatabaseRows {
         let name = shard.name.as_str();
         let (name, number) = ShardName::parse(name)
             .map_or((name, String::new()), |it| (it.set, it.number.to_string()));
+        let label = label_of(name);
         let name = match &shard.scope {
             Scope::Global => format!("{cluster}/{name}"),
             Scope::Region(region) | Scope::Membership(region) => {
@@ -83,6 +87,7 @@ impl DatabaseRows {
             pool,
             shard: format!("{name}:{number}"),
             name,
+            label,
             parent: None,
             owner: owner.0,
             epoch: epoch.map(|epoch| bigint(epoch.0)),
@@ -100,6 +105,12 @@ impl DatabaseRows {
             parent: Some(self.shard),
             ..self
         }
+    }
+
+    /// Returns the access for a holder that knows the database to have confirmed this counter.
+    pub(super) fn written_to(self, written: WriteCounter) -> Self {
+        self.write_counter.store(written.0, Ordering::Relaxed);
+        self
     }
 
     /// Claims the shard for `self.owner`, unless `known` already owns it. Returns the resulting
@@ -155,14 +166,17 @@ impl DatabaseRows {
         Ok(!self.pool.query(&query, &[&first, &end]).await?.is_empty())
     }
 
-    /// Opens the shard, after which no earlier write can still commit. Reports lost commits. After
-    /// `Mismatch` the caller should try again, because this call may have repaired the shard's row.
+    /// Opens the shard, after which no earlier write can still commit. After `Mismatch` the caller
+    /// should try again, because this call may have repaired the shard's row.
     pub(super) async fn open(&self) -> Queried<()> {
         if let Some(row) = self.query(sql::OPEN, &[]).await?.first() {
             return self.confirm(row);
         }
         let (name, standing) = (&self.name, self.standing().await?);
+        // Entries follow the shard of their actors, unless that would hide a loss.
+        let is_released = standing.as_ref().is_some_and(|it| it.owner.is_none());
         if let Some(parent) = &self.parent
+            && (is_released || self.write_counter() == 0)
             && standing
                 .as_ref()
                 .is_none_or(|it| it.owner != Some(self.owner))
@@ -172,12 +186,12 @@ impl DatabaseRows {
             return Err(DatabaseError::Mismatch);
         }
         Err(match standing.filter(|it| it.epoch >= 0) {
-            Some(row) if row.owner.is_none() => {
+            Some(_) if is_released && self.parent.is_none() => {
                 self.query(sql::ADOPT, &[]).await?;
                 DatabaseError::Mismatch
             }
-            Some(row) if row.owner != Some(self.owner) => self.foreign(),
-            Some(row) if Some(row.epoch) > self.epoch => DatabaseError::Unusable(format!(
+            Some(row) if !is_released && row.owner != Some(self.owner) => self.foreign(),
+            Some(row) if !is_released && Some(row.epoch) > self.epoch => DatabaseError::Unusable(format!(
                 "PostgreSQL refuses this holder of a shard of {name}: a later epoch has opened it"
             )),
             Some(row) if row.is_intact && row.write_counter >= self.write_counter() => {
@@ -185,18 +199,56 @@ impl DatabaseRows {
                 // shard but not yet the new record, so its guard failed. A retry sees both.
                 DatabaseError::Mismatch
             }
-            Some(row) if row.is_intact => {
-                self.pool.health.report_loss(name);
-                self.query(sql::SKIP_LOST_WRITES, &[]).await?;
-                DatabaseError::Mismatch
-            }
-            _ => DatabaseError::Unusable(format!(
-                "PostgreSQL lacks the records of {name}: it is another database, or was emptied; \
-                 correct {}.url_file or restore the database. The page `postgres` says how \
-                 to go on without the records",
-                self.pool.name.section()
+            Some(row) if row.is_intact => self.loss(&format!(
+                "PostgreSQL has lost commits of {name}: it is an outdated copy, an older dump, or a \
+                 standby that lagged"
+            )),
+            _ => self.loss(&format!(
+                "PostgreSQL lacks the records of {name}: it is another database, or was emptied"
             )),
         })
+    }
+
+    fn loss(&self, cause: &str) -> DatabaseError {
+        DatabaseError::Unusable(format!(
+            "{cause}; lead {}.url_file to the database with the newest records, or go on without \
+             them by `quorate accept-loss {}`",
+            self.pool.name.section(),
+            self.label
+        ))
+    }
+
+    /// Returns whether the database refuses to open the shard because it lacks confirmed writes.
+    pub(super) async fn has_lost(&self) -> Queried<bool> {
+        // Read the counter first, because a write may be confirmed while the query runs.
+        let confirmed = self.write_counter();
+        Ok(match self.standing().await?.filter(|it| it.epoch >= 0) {
+            None => self.parent.is_none() || confirmed > 0,
+            Some(row) if row.owner != Some(self.owner) => false,
+            Some(row) => !row.is_intact || row.write_counter < confirmed,
+        })
+    }
+
+    /// Returns the position of the first of these shards whose row lacks confirmed writes, or is
+    /// gone.
+    pub(super) async fn first_behind(all: &[Self]) -> Queried<Option<usize>> {
+        let Some(first) = all.first() else {
+            return Ok(None);
+        };
+        let (query, names) = (on_primary(sql::COUNTERS), column(all, |it| &it.shard));
+        let mut found = BTreeMap::new();
+        for row in first.pool.query(&query, &[&names]).await? {
+            let counter: (Option<i64>, i64) = (row.try_get(1)?, row.try_get(2)?);
+            found.insert(row.try_get::<_, String>(0)?, counter);
+        }
+        Ok(all.iter().position(|it| match found.get(&it.shard) {
+            Some((owner, counter)) => *owner == Some(it.owner) && *counter < it.write_counter(),
+            None => it.write_counter() > 0,
+        }))
+    }
+
+    pub(super) async fn accept_loss(&self) -> Queried<()> {
+        self.query(sql::ACCEPT_LOSS, &[]).await.map(drop)
     }
 
     /// Writes changes to distinct keys. The changes must be either all saves or all deletes.
@@ -417,7 +469,7 @@ pub(super) fn record_in(row: &Row) -> Queried<Option<Record>> {
     Ok(Some(record))
 }
 
-fn on_primary(query: &str) -> String {
+pub(super) fn on_primary(query: &str) -> String {
     [query, sql::ON_PRIMARY].concat()
 }
 

@@ -13,7 +13,7 @@ use tokio::task::AbortHandle;
 
 use crate::lease::STATE_BYTES_MAX;
 use crate::persistence::stores::View;
-use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
+use crate::persistence::{KeyPage, LoadedRecord, ShardStore, WriteCounter};
 use crate::records::{Agenda, DuePage, KeyRange, Record, RecordPage, SavedShapes, WallTime};
 
 use super::error::DatabaseError;
@@ -185,6 +185,23 @@ impl ShardStore for DatabaseShard {
 
     fn shapes(&self) -> SavedShapes {
         self.shapes.borrow().clone()
+    }
+
+    fn written(&self) -> WriteCounter {
+        WriteCounter(self.rows.write_counter())
+    }
+
+    fn accept_loss(&self) -> Storing<bool> {
+        let (rows, writer) = (Arc::clone(&self.rows), self.writer.clone());
+        Box::pin(async move {
+            let has_lost = rows.pool.request(|| rows.has_lost()).await?;
+            if has_lost {
+                // The writer would go on with the saves of actors whose states the database lacks.
+                writer.abort();
+                rows.pool.request(|| rows.accept_loss()).await?;
+            }
+            Ok(has_lost)
+        })
     }
 
     fn close(&self) {

@@ -142,6 +142,9 @@ pub(super) const STANDING: &str = concat!(
     ", false), is_opened FROM quorate_shards s WHERE shard = $1"
 );
 
+pub(super) const COUNTERS: &str =
+    "SELECT shard, owner, turn FROM quorate_shards s WHERE shard = ANY($1::text[])";
+
 pub(super) const ANY_RECORD: &str =
     "SELECT 1 FROM quorate_records s WHERE id >= $1 AND id < $2 ORDER BY id LIMIT 1";
 
@@ -181,10 +184,24 @@ pub(super) const NEW_DATABASE_ID: &str = concat!(
     durably!()
 );
 
+/// Adds rows with the names `$1`. They are no shards, and have no meaning beside their names.
+pub(super) const ADD_NOTES: &str = concat!(
+    "INSERT INTO quorate_shards (shard) SELECT unnest($1::text[]) ON CONFLICT (shard) DO NOTHING
+     RETURNING",
+    durably!()
+);
+
+pub(super) const DELETE_NOTE: &str = "DELETE FROM quorate_shards WHERE shard = $1";
+
+/// Returns the names of the rows that begin with `$1`.
+pub(super) const NOTES: &str =
+    "SELECT shard FROM quorate_shards s WHERE left(shard, length($1)) = $1";
+
 /// Takes over a shard whose owner an operator or `FOLLOW` has left `NULL`, and recounts its
-/// records.
+/// records. The write counter passes the commits that were lost, so that no value is used twice.
 pub(super) const ADOPT: &str = concat!(
-    "UPDATE quorate_shards SET owner = $2, epoch = $3, is_opened = false, turn = turn + 1,
+    "UPDATE quorate_shards SET owner = $2, epoch = $3, is_opened = false,
+       turn = greatest(turn, $6) + 1,
        records = r.records, bytes = r.bytes, reminded = r.reminded
      FROM (
        SELECT count(*) AS records, coalesce(sum(bytes), 0)::bigint AS bytes,
@@ -220,11 +237,12 @@ pub(super) const OPEN: &str = concat!(
     durably!()
 );
 
-/// Raises the write counter past the commits that the database has lost, so that no value of the
-/// counter is used twice.
-pub(super) const SKIP_LOST_WRITES: &str = concat!(
-    "UPDATE quorate_shards SET epoch = $3, turn = $6 + 1
-     WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND turn < $6
+/// Leaves a shard that has lost writes to `ADOPT`, and adds its row if that is lost too. Does
+/// nothing to a row that another cluster or a later holder has opened.
+pub(super) const ACCEPT_LOSS: &str = concat!(
+    "INSERT INTO quorate_shards AS s (shard) VALUES ($1)
+     ON CONFLICT (shard) DO UPDATE SET owner = NULL, epoch = 0
+     WHERE s.epoch < 0 OR (s.owner = $2 AND s.epoch <= $3)
      RETURNING",
     durably!()
 );

@@ -8,14 +8,17 @@ use tokio::runtime::Handle;
 use crate::config::{Config, StoreName};
 use crate::id::{ClusterName, Epoch, ResourceId, mix};
 use crate::os::random;
-use crate::persistence::stores::{ExternalStore, View};
-use crate::persistence::{DatabaseId, RecordStore, ShardPresence, ShardStore, StoreIdentity};
-use crate::records::{Record, ShardUsage, WallTime};
+use crate::persistence::stores::{ClaimedShard, ExternalStore, View};
+use crate::persistence::{
+    DatabaseId, RecordStore, ShardPresence, ShardStore, StoreClaim, StoreIdentity,
+};
+use crate::records::{Record, SavedShapes, ShardUsage, WallTime};
 
+use super::connection::SqlValues;
 use super::endpoint::DatabaseEndpoint;
 use super::error::DatabaseError;
 use super::pool::ConnectionPool;
-use super::rows::{DatabaseRows, Queried};
+use super::rows::{DatabaseRows, Queried, on_primary};
 use super::shard::DatabaseShard;
 use super::statements as sql;
 
@@ -31,10 +34,10 @@ pub(crate) struct Postgres {
     is_for_rows: bool,
 }
 
-/// The database, with the identity (the column `owner`) that a shard's marker has for it.
+/// The database, with the facts that a shard's marker has about it.
 struct ClaimedDatabase {
     database: Postgres,
-    identity: StoreIdentity,
+    claim: StoreClaim,
     view: Option<View>,
 }
 
@@ -78,6 +81,39 @@ impl Postgres {
             rows
         }
     }
+
+    /// Returns the beginning of the notes that list the databases of a shard's name.
+    fn siblings_note(&self, shard: &ResourceId) -> String {
+        let name = self.rows(shard, StoreIdentity::default(), None).name;
+        format!("{name}+databases:")
+    }
+
+    /// Adds *notes*: rows of `quorate_shards` that are no shards. They need no table of their own,
+    /// which a user without the right to create tables could not add.
+    fn add_notes(&self, notes: Vec<String>) -> Storing<()> {
+        let pool = Arc::clone(&self.pool);
+        Box::pin(async move {
+            let values: &SqlValues = &[&notes];
+            pool.request(|| pool.query(sql::ADD_NOTES, values)).await?;
+            Ok(())
+        })
+    }
+
+    /// Returns the rest of each note that has this beginning.
+    fn notes_after(&self, start: String) -> Storing<Vec<String>> {
+        let (pool, query) = (Arc::clone(&self.pool), on_primary(sql::NOTES));
+        Box::pin(async move {
+            let values: &SqlValues = &[&start];
+            let rows = pool.request(|| pool.query(&query, values)).await?;
+            let notes = rows.iter().flat_map(|it| it.try_get::<_, &str>(0));
+            let rests = notes.filter_map(|it| it.strip_prefix(&start));
+            Ok(rests.map(str::to_owned).collect())
+        })
+    }
+}
+
+fn token_note(token: u64) -> String {
+    format!("token:{token:016x}")
 }
 
 impl ExternalStore for Postgres {
@@ -99,6 +135,52 @@ impl ExternalStore for Postgres {
         Box::pin(async move { own.pool.request(|| own.stored_id()).await })
     }
 
+    fn set_token(&self, token: u64, is_present: bool) -> Storing<()> {
+        if is_present {
+            return self.add_notes(vec![token_note(token)]);
+        }
+        let (pool, note) = (Arc::clone(&self.pool), token_note(token));
+        Box::pin(async move {
+            let values: &SqlValues = &[&note];
+            pool.request(|| pool.query(sql::DELETE_NOTE, values))
+                .await?;
+            Ok(())
+        })
+    }
+
+    fn has_token(&self, token: u64) -> Storing<bool> {
+        let notes = self.notes_after(token_note(token));
+        Box::pin(async { Ok(!notes.await?.is_empty()) })
+    }
+
+    fn add_siblings(&self, shard: &ResourceId, databases: Vec<StoreName>) -> Storing<()> {
+        let start = self.siblings_note(shard);
+        self.add_notes(databases.iter().map(|it| format!("{start}{it}")).collect())
+    }
+
+    fn siblings(&self, shard: &ResourceId) -> Storing<Vec<StoreName>> {
+        let notes = self.notes_after(self.siblings_note(shard));
+        Box::pin(async { Ok(notes.await?.iter().flat_map(|it| it.parse()).collect()) })
+    }
+
+    fn first_behind(&self, shards: Vec<ClaimedShard>) -> Storing<Option<ResourceId>> {
+        let all = shards.iter().flat_map(|(shard, [records, rows])| {
+            let access =
+                |it: &StoreClaim| self.rows(shard, it.identity, None).written_to(it.written);
+            [access(records), access(rows).of_entries()]
+        });
+        let (all, pool): (Vec<_>, _) = (all.collect(), Arc::clone(&self.pool));
+        Box::pin(async move {
+            let behind = pool.request(|| DatabaseRows::first_behind(&all)).await?;
+            Ok(behind.map(|it| shards[it / 2].0.clone()))
+        })
+    }
+
+    fn shapes(&self, shard: &ResourceId, identity: StoreIdentity) -> Storing<SavedShapes> {
+        let rows = self.rows(shard, identity, None);
+        Box::pin(async move { rows.pool.request(|| rows.shapes()).await })
+    }
+
     fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence> {
         let rows = self.rows(shard, StoreIdentity::default(), None);
         Box::pin(async move { rows.pool.request(|| rows.presence()).await })
@@ -109,10 +191,10 @@ impl ExternalStore for Postgres {
         Box::pin(async move { rows.pool.request(|| rows.release()).await })
     }
 
-    fn get(&self, identity: StoreIdentity, view: Option<View>) -> Arc<dyn RecordStore> {
+    fn get(&self, claim: StoreClaim, view: Option<View>) -> Arc<dyn RecordStore> {
         Arc::new(ClaimedDatabase {
             database: self.clone(),
-            identity,
+            claim,
             view,
         })
     }
@@ -147,18 +229,22 @@ impl ExternalStore for Postgres {
     }
 }
 
+impl ClaimedDatabase {
+    fn rows(&self, shard: &ResourceId, epoch: Option<Epoch>) -> DatabaseRows {
+        let rows = self.database.rows(shard, self.claim.identity, epoch);
+        rows.written_to(self.claim.written)
+    }
+}
+
 impl RecordStore for ClaimedDatabase {
     fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
-        let rows = self.database.rows(shard, self.identity, Some(epoch));
+        let rows = self.rows(shard, Some(epoch));
         let view = self.view.clone();
         Arc::new(DatabaseShard::open(rows, view, &self.database.runtime))
     }
 
     fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>> {
-        let (rows, key) = (
-            self.database.rows(shard, self.identity, None),
-            key.to_owned(),
-        );
+        let (rows, key) = (self.rows(shard, None), key.to_owned());
         Box::pin(async move { Ok(rows.pool.request(|| rows.load(&key)).await?.0) })
     }
 }

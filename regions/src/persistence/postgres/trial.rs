@@ -99,7 +99,7 @@ impl DatabaseTrial {
             ("open the rows of tables", Box::pin(self.open_entries())),
             (
                 "go on after lost commits",
-                Box::pin(self.skip_lost_writes()),
+                Box::pin(self.accept_lost_writes()),
             ),
             ("fence the earlier holder", Box::pin(self.take_over())),
             ("delete and release a shard", Box::pin(self.release())),
@@ -208,11 +208,12 @@ impl DatabaseTrial {
         self.open_after_repair(&entries).await
     }
 
-    async fn skip_lost_writes(&self) -> Queried<()> {
+    async fn accept_lost_writes(&self) -> Queried<()> {
         let lose = "UPDATE quorate_shards SET turn = 0 WHERE shard = $1";
         self.holder.query(lose, &[]).await?;
-        self.holder.query(sql::SKIP_LOST_WRITES, &[]).await?;
-        self.holder.open().await
+        expect(self.holder.has_lost().await?, "the loss is not noticed")?;
+        self.holder.accept_loss().await?;
+        self.open_after_repair(&self.holder).await
     }
 
     /// Races a save against each takeover. The new holder must see the save if it was confirmed.

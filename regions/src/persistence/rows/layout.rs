@@ -49,6 +49,10 @@ impl RowLayout {
         }
     }
 
+    pub(in crate::persistence) fn stores(&self) -> impl Iterator<Item = &Arc<dyn ShardStore>> {
+        [&self.store].into_iter().chain(&self.source)
+    }
+
     pub(super) async fn write(&self, mut changes: RowChanges) -> Result<(), SaveError> {
         if self.source.is_some() {
             for (_, record) in &mut changes {

@@ -20,7 +20,7 @@ use crate::config::StoreName;
 use crate::hosting::{BackupSnapshot, BackupSource, StateRows, Task};
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
-use crate::persistence::{StoreIdentity, record_of};
+use crate::persistence::{StoreClaim, record_of};
 use crate::records::{Record, RecordPage, WallTime};
 use crate::rpc::OwnReplica;
 
@@ -131,13 +131,9 @@ impl SingletonRows {
 
     fn open(&self) -> Option<&Arc<RowLayout>> {
         let open = || {
-            let (stores, identity) = (self.rows.stores.upgrade()?, StoreIdentity::default());
-            let store = stores.open_rows(
-                &StoreName::Regions,
-                identity,
-                &self.rows.resource,
-                self.epoch,
-            );
+            let (stores, claim) = (self.rows.stores.upgrade()?, StoreClaim::default());
+            let store =
+                stores.open_rows(&StoreName::Regions, claim, &self.rows.resource, self.epoch);
             Some(Arc::new(RowLayout::new(store.ok()?, None)))
         };
         self.layout.get_or_init(open).as_ref()

@@ -9,10 +9,9 @@
 //! - `cursor`: merges the keys of all shards; `usage` adds up the numbers and sizes of their
 //!   records.
 //! - `retry`: repeats a request while its shard moves; `error` has the reasons why one fails.
-//! - `database_ids`: checks that all holders of a name have the same databases.
+//! - `upgrade`: compares the databases with holders of the previous release.
 
 mod cursor;
-mod database_ids;
 mod error;
 mod key_lookup;
 mod key_redirector;
@@ -24,6 +23,7 @@ mod records;
 mod ref_names;
 mod retry;
 mod supervisor;
+mod upgrade;
 mod usage;
 
 pub use cursor::KeyCursor;

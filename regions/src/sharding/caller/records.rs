@@ -22,9 +22,9 @@ use crate::sharding::name::HostedName;
 use crate::sharding::shard::{EncodedAnswer, KEY_BYTES_MAX, Refused, Shard};
 use crate::sharding::shown_record::ShownRecord;
 
-use super::database_ids;
 use super::error::{ForgetError, ReadError};
 use super::retry::ask;
+use super::upgrade;
 
 /// The handle for the records of one name. A clone costs two reference counts.
 #[derive(Clone)]
@@ -35,7 +35,7 @@ pub(crate) struct NamedRecords {
 
 impl NamedRecords {
     pub(crate) fn new(name: Arc<HostedName>, holders: Arc<[ActorRef<Shard>]>) -> Self {
-        let check = database_ids::for_new_shards(Arc::downgrade(&holders));
+        let check = upgrade::for_new_shards(Arc::downgrade(&holders));
         drop(name.compare_databases.set(check));
         Self { name, holders }
     }
@@ -191,8 +191,9 @@ impl NamedRecords {
         let present = try_join_all(self.holders().iter().cloned().map(store_of)).await?;
         let targets = order.targets(&present);
         let stores: BTreeSet<_> = present.iter().flatten().chain(&targets).cloned().collect();
-        if stores.iter().any(StoreName::is_named) && !present.iter().flatten().eq(&targets) {
-            database_ids::compare(self.holders(), stores).await?;
+        let moves = !present.iter().flatten().eq(&targets);
+        if moves && stores.iter().any(StoreName::is_named) && !self.name.is_upgraded() {
+            upgrade::compare(self.holders(), stores).await?;
         }
         let begin = |(holder, to): (ActorRef<Shard>, StoreName)| async move {
             let stores = vec![to.clone()];
@@ -202,6 +203,16 @@ impl NamedRecords {
         };
         let begun = join_all(self.holders().iter().cloned().zip(targets).map(begin)).await;
         begun.into_iter().filter_map(Result::transpose).collect()
+    }
+
+    /// Lets each shard go on with what its database has left. Returns the number of shards whose
+    /// database had lost writes.
+    pub(crate) async fn accept_loss(&self) -> Result<usize, ReadError> {
+        let accept = |holder: ActorRef<Shard>| async move {
+            read::<bool, _>(|timeout| holder.accept_loss().timeout(timeout)).await
+        };
+        let answers = join_all(self.holders().iter().cloned().map(accept)).await;
+        answers.into_iter().map(|it| it.map(usize::from)).sum()
     }
 
     pub(super) async fn page(

@@ -19,8 +19,8 @@ use crate::lease::{RegionSet, Time, Timing};
 use crate::persistence::{Gate, QuorumStore};
 use crate::replica::Replica;
 use crate::report::{
-    ClusterView, Lateness, Status, Trust, UnregisteredNames, absent_revocations, catching_up,
-    metrics, unheld_names,
+    ClusterView, Lateness, OtherNodes, Status, Trust, UnregisteredNames, absent_revocations,
+    catching_up, metrics, unheld_names,
 };
 use crate::rpc::{KnownRegions, OwnDisk};
 use crate::sharding::NamedRecords;
@@ -52,6 +52,7 @@ pub(crate) struct NodeWatches {
     /// True while this node is a member, and its region belongs to the cluster.
     pub(crate) joined: watch::Sender<bool>,
     pub(crate) view: watch::Sender<ClusterView>,
+    pub(crate) others: watch::Sender<OtherNodes>,
     /// The reason, if a problem with certificates keeps this node from reaching its cluster.
     pub(crate) rejection: watch::Sender<Option<String>>,
 }
@@ -172,6 +173,7 @@ impl Inspection {
             self.trust.confirm();
         }
         publish(&self.node.view, answers.view());
+        publish(&self.node.others, answers.other_nodes());
     }
 
     /// Records how late a timer has fired, and logs a warning if this node gets too little

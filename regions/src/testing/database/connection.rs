@@ -9,13 +9,14 @@ use quorate::host::world::{random_below, random_time};
 use tokio::time::{Instant, sleep};
 
 use super::shard::SimulatedShard;
-use super::{ShardRow, SharedServer};
+use super::{Server, ShardRow, SharedServer};
 use crate::config::StoreName;
-use crate::id::{Epoch, ResourceId, hash};
+use crate::id::{Epoch, ResourceId, hash, name_of};
 use crate::persistence::{
-    DatabaseId, ExternalStore, RecordStore, ShardPresence, ShardStore, StoreIdentity, View,
+    ClaimedShard, DatabaseId, ExternalStore, RecordStore, ShardPresence, ShardStore, StoreClaim,
+    StoreIdentity, View,
 };
-use crate::records::{Record, ShardUsage, WallTime};
+use crate::records::{Record, SavedShapes, ShardUsage, WallTime};
 
 /// The longest time that a request takes to reach the server. The answer may take as long again.
 const DELAY_MAX: Duration = Duration::from_millis(4);
@@ -27,7 +28,7 @@ pub(super) struct SimulatedConnection {
     name: StoreName,
     server: SharedServer,
     pub(super) timeout: Duration,
-    pub(super) identity: StoreIdentity,
+    pub(super) claim: StoreClaim,
     pub(super) is_for_rows: bool,
 }
 
@@ -37,7 +38,7 @@ impl SimulatedConnection {
             name: name.clone(),
             server,
             timeout,
-            identity: StoreIdentity::default(),
+            claim: StoreClaim::default(),
             is_for_rows: false,
         }
     }
@@ -50,6 +51,16 @@ impl SimulatedConnection {
         deadline: Instant,
         statement: impl FnOnce(&mut ShardRow) -> Result<T, &'static str>,
     ) -> Result<T, SaveError> {
+        let on_row =
+            |server: &mut Server| statement(server.shards.entry(shard.clone()).or_default());
+        self.run_on_server(deadline, on_row).await
+    }
+
+    async fn run_on_server<T>(
+        &self,
+        deadline: Instant,
+        statement: impl FnOnce(&mut Server) -> Result<T, &'static str>,
+    ) -> Result<T, SaveError> {
         sleep(random_time(DELAY_MAX)).await;
         while let Some(problem) = self.problem() {
             if Instant::now() >= deadline {
@@ -57,7 +68,7 @@ impl SimulatedConnection {
             }
             sleep(RETRY_PAUSE).await;
         }
-        let result = statement(self.server.lock().shards.entry(shard.clone()).or_default());
+        let result = statement(&mut self.server.lock());
         sleep(random_time(DELAY_MAX)).await;
         if self.problem().is_some() {
             return Err(SaveError::InDoubt);
@@ -65,7 +76,15 @@ impl SimulatedConnection {
         result.map_err(|why| SaveError::Failed(format!("the database {} {why}", self.name)))
     }
 
-    fn request<T: Send + 'static>(
+    fn ask_server<T: Send + 'static>(
+        &self,
+        statement: impl FnOnce(&mut Server) -> T + Send + 'static,
+    ) -> Storing<T> {
+        let (own, deadline) = (self.clone(), Instant::now() + self.timeout);
+        Box::pin(async move { own.run_on_server(deadline, |it| Ok(statement(it))).await })
+    }
+
+    pub(super) fn request<T: Send + 'static>(
         &self,
         shard: &ResourceId,
         statement: impl FnOnce(&mut ShardRow) -> Result<T, &'static str> + Send + 'static,
@@ -101,6 +120,45 @@ impl ExternalStore for SimulatedConnection {
         Box::pin(std::future::ready(Ok(id)))
     }
 
+    fn set_token(&self, token: u64, is_present: bool) -> Storing<()> {
+        self.ask_server(move |server| {
+            server.tokens.remove(&token);
+            server.tokens.extend(is_present.then_some(token));
+        })
+    }
+
+    fn has_token(&self, token: u64) -> Storing<bool> {
+        self.ask_server(move |server| server.tokens.contains(&token))
+    }
+
+    fn add_siblings(&self, shard: &ResourceId, databases: Vec<StoreName>) -> Storing<()> {
+        let name = name_of(shard);
+        self.ask_server(|server| server.siblings.entry(name).or_default().extend(databases))
+    }
+
+    fn siblings(&self, shard: &ResourceId) -> Storing<Vec<StoreName>> {
+        let name = name_of(shard);
+        self.ask_server(move |server| {
+            let siblings = server.siblings.get(&name).into_iter().flatten();
+            siblings.cloned().collect()
+        })
+    }
+
+    fn first_behind(&self, shards: Vec<ClaimedShard>) -> Storing<Option<ResourceId>> {
+        self.ask_server(|server| {
+            let is_behind = |(shard, claims): &ClaimedShard| {
+                let written = server.shards.get(shard).map(|it| it.written);
+                let mut parts = written.unwrap_or_default().into_iter().zip(claims);
+                parts.any(|(found, claim)| found < claim.written)
+            };
+            Some(shards.into_iter().find(is_behind)?.0)
+        })
+    }
+
+    fn shapes(&self, shard: &ResourceId, _: StoreIdentity) -> Storing<SavedShapes> {
+        self.request(shard, |row| Ok(row.shapes()))
+    }
+
     fn presence(&self, shard: &ResourceId) -> Storing<ShardPresence> {
         self.request(shard, |row| {
             Ok(match (row.contents[0].is_empty(), row.is_opened) {
@@ -120,9 +178,9 @@ impl ExternalStore for SimulatedConnection {
         })
     }
 
-    fn get(&self, identity: StoreIdentity, _: Option<View>) -> Arc<dyn RecordStore> {
+    fn get(&self, claim: StoreClaim, _: Option<View>) -> Arc<dyn RecordStore> {
         Arc::new(Self {
-            identity,
+            claim,
             ..self.clone()
         })
     }
@@ -174,7 +232,7 @@ impl RecordStore for SimulatedConnection {
     }
 
     fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>> {
-        let (owner, key) = (Some(self.identity), key.to_owned());
+        let (owner, key) = (Some(self.claim.identity), key.to_owned());
         self.request(shard, move |row| {
             let record = (row.owner == owner).then(|| row.contents[0].get(&key).cloned());
             record.ok_or("does not have the expected records")

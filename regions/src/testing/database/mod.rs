@@ -7,7 +7,7 @@
 mod connection;
 mod shard;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use quorate::host::Mutex;
@@ -15,9 +15,10 @@ use quorate::host::world::{is_simulated, note};
 
 use self::connection::SimulatedConnection;
 use super::TestCluster;
+use crate::config::StoreName;
 use crate::id::{ResourceId, name_of};
-use crate::persistence::{DatabaseMaker, StoreIdentity};
-use crate::records::Record;
+use crate::persistence::{DatabaseMaker, StoreIdentity, WriteCounter};
+use crate::records::{Record, SavedShapes};
 
 /// The database servers of a cluster, by the names of their sections in the configuration.
 #[derive(Clone, Default)]
@@ -29,15 +30,32 @@ type SharedServer = Arc<Mutex<Server>>;
 struct Server {
     is_stopped: bool,
     shards: BTreeMap<ResourceId, ShardRow>,
+    tokens: BTreeSet<u64>,
+    /// The databases of each name.
+    siblings: BTreeMap<String, BTreeSet<StoreName>>,
+    /// The shards at the time of the last dump.
+    dump: BTreeMap<ResourceId, ShardRow>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct ShardRow {
     owner: Option<StoreIdentity>,
     is_opened: bool,
     epoch: u64,
     /// The shard's records at index 0, and the rows of its actors' tables at index 1.
     contents: [BTreeMap<String, Record>; 2],
+    /// The write counters, with the same indexes.
+    written: [WriteCounter; 2],
+}
+
+impl ShardRow {
+    fn shapes(&self) -> SavedShapes {
+        let mut shapes = SavedShapes::default();
+        for record in self.contents[0].values() {
+            shapes.add_record(record);
+        }
+        shapes
+    }
 }
 
 impl SimulatedDatabases {
@@ -76,6 +94,22 @@ impl TestCluster {
         for shard in self.server(name).lock().shards.values_mut() {
             shard.owner = None;
         }
+    }
+
+    /// Makes a dump of a database, for [`roll_back_database`](Self::roll_back_database).
+    #[doc(hidden)]
+    pub fn back_up_database(&self, name: &str) {
+        let server = self.server(name);
+        let mut server = server.lock();
+        server.dump = server.shards.clone();
+    }
+
+    /// Replaces the contents of a database by its last dump.
+    #[doc(hidden)]
+    pub fn roll_back_database(&self, name: &str) {
+        let server = self.server(name);
+        let mut server = server.lock();
+        server.shards = server.dump.clone();
     }
 
     /// Returns the full name, the key and the bytes of each record and row in a database.

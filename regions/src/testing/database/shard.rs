@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::connection::SimulatedConnection;
 use crate::id::{Epoch, ResourceId};
-use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
+use crate::persistence::{KeyPage, LoadedRecord, ShardStore, WriteCounter};
 use crate::records::{Agenda, DuePage, KeyRange, Record, RecordPage, SavedShapes, WallTime};
 
 /// The most requests that wait.
@@ -27,13 +27,19 @@ pub(super) struct SimulatedShard {
     requests: mpsc::Sender<(Statement, Confirmation)>,
     shapes: Arc<Mutex<SavedShapes>>,
     task: AbortHandle,
+    connection: SimulatedConnection,
+    shard: ResourceId,
+    written: Arc<Mutex<WriteCounter>>,
 }
 
 impl SimulatedShard {
     pub(super) fn open(connection: SimulatedConnection, shard: ResourceId, epoch: Epoch) -> Self {
         let (requests, mut waiting) = mpsc::channel::<(Statement, Confirmation)>(REQUESTS_MAX);
         let shapes = Arc::<Mutex<SavedShapes>>::default();
-        let found = Arc::clone(&shapes);
+        let written = Arc::new(Mutex::new(connection.claim.written));
+        let (found, confirmed) = (Arc::clone(&shapes), Arc::clone(&written));
+        let (own_connection, own_shard) = (connection.clone(), shard.clone());
+        let part = usize::from(connection.is_for_rows);
         let task = tokio::spawn(erased(async move {
             let mut batch = Vec::new();
             loop {
@@ -41,20 +47,21 @@ impl SimulatedShard {
                     batch.drain(..).unzip();
                 let deadline = Instant::now() + connection.timeout;
                 let running = connection.run(&shard, deadline, |row| {
-                    if row.owner != Some(connection.identity) || row.epoch > epoch.0 {
+                    if row.owner != Some(connection.claim.identity) || row.epoch > epoch.0 {
                         return Err("refuses this holder");
                     }
+                    if row.written[part] < *confirmed.lock() {
+                        return Err("has lost commits; see `quorate accept-loss`");
+                    }
+                    let before = row.contents[part].clone();
                     row.epoch = epoch.0;
                     row.is_opened |= !connection.is_for_rows;
-                    let records = &mut row.contents[usize::from(connection.is_for_rows)];
                     for statement in statements {
-                        statement(records);
+                        statement(&mut row.contents[part]);
                     }
-                    let mut shapes = SavedShapes::default();
-                    for record in row.contents[0].values() {
-                        shapes.add_record(record);
-                    }
-                    *found.lock() = shapes;
+                    row.written[part].0 += i64::from(row.contents[part] != before);
+                    *confirmed.lock() = row.written[part];
+                    *found.lock() = row.shapes();
                     Ok(())
                 });
                 let result = running.await;
@@ -70,6 +77,9 @@ impl SimulatedShard {
             requests,
             shapes,
             task: task.abort_handle(),
+            connection: own_connection,
+            shard: own_shard,
+            written,
         }
     }
 
@@ -160,6 +170,23 @@ impl ShardStore for SimulatedShard {
 
     fn shapes(&self) -> SavedShapes {
         self.shapes.lock().clone()
+    }
+
+    fn written(&self) -> WriteCounter {
+        *self.written.lock()
+    }
+
+    fn accept_loss(&self) -> Storing<bool> {
+        let (part, written) = (usize::from(self.connection.is_for_rows), self.written());
+        let task = self.task.clone();
+        self.connection.request(&self.shard, move |row| {
+            let has_lost = row.written[part] < written;
+            if has_lost {
+                task.abort();
+                row.written[part] = written;
+            }
+            Ok(has_lost)
+        })
     }
 
     fn close(&self) {

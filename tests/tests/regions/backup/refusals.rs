@@ -87,6 +87,9 @@ fn a_name_that_the_program_lacks_or_has_changed_needs_an_option() {
         world.run("backup a.jsonl").await.unwrap();
         world.till().clear().await.unwrap();
 
+        let file = world.node().config_file();
+        let text = std::fs::read_to_string(file).unwrap();
+        std::fs::write(file, format!("node.retired = ['carts']\n{text}")).unwrap();
         world.node().restart_with(only_till).await.unwrap();
         world.cluster.settle().await.unwrap();
         world

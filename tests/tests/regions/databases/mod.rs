@@ -1,11 +1,13 @@
 //! Named databases and confined places, in the simulated world. `postgres` has real servers.
 //!
 //! - `clinic`: the program, and its books.
+//! - `first_start`: a name or a place that has never run.
 //! - `moves`: growth, outages, and a cluster that is formed anew.
 //! - `residency`: planted words, and the guards of a confined place; `archives` has its restores.
 
 mod archives;
 pub(crate) mod clinic;
+mod first_start;
 mod moves;
 mod residency;
 
@@ -91,7 +93,7 @@ pub(crate) async fn status_with(node: &TestNode, text: &str) -> String {
 }
 
 /// Returns the file of a node without the keys that begin with one of these texts.
-fn file_without(node: &TestNode, keys: &[&str]) -> Outcome<String> {
+pub(crate) fn file_without(node: &TestNode, keys: &[&str]) -> Outcome<String> {
     let file = std::fs::read_to_string(node.config_file())?;
     let lines = file.split_inclusive('\n');
     Ok(lines
@@ -100,7 +102,7 @@ fn file_without(node: &TestNode, keys: &[&str]) -> Outcome<String> {
 }
 
 /// Replaces the keys that begin with `key` in the file of each node.
-fn edit_files(cluster: &TestCluster, key: &str, lines: &str) -> Outcome {
+pub(crate) fn edit_files(cluster: &TestCluster, key: &str, lines: &str) -> Outcome {
     for node in cluster.nodes() {
         std::fs::write(
             node.config_file(),
@@ -110,7 +112,7 @@ fn edit_files(cluster: &TestCluster, key: &str, lines: &str) -> Outcome {
     Ok(())
 }
 
-async fn restart_all(cluster: &TestCluster) -> Outcome {
+pub(crate) async fn restart_all(cluster: &TestCluster) -> Outcome {
     try_join_all(cluster.nodes().map(TestNode::restart)).await?;
     Ok(cluster.settle().await?)
 }

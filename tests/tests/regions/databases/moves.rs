@@ -11,7 +11,7 @@ use quorate_regions::prelude::*;
 use quorate_regions::testing::{Faults, TestCluster};
 use tokio::time::sleep;
 
-use super::clinic::{Books, Gate};
+use super::clinic::{Books, Chart, Gate};
 use super::{
     Outcome, REGIONS, SECOND, assert_refused, edit_files, quorate, restart_all, simulate,
     status_with,
@@ -202,10 +202,67 @@ fn a_cluster_that_is_formed_anew_starts_no_key_empty_whose_database_is_not_liste
     }
 }
 
-static COUNTERS: Name<Counter> = Name::new("counters");
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_cluster_that_is_formed_anew_starts_no_key_empty_whose_database_has_no_section() {
+    simulate(async || {
+        let (cluster, books) = start(&REGIONS[..1], &["a"]).await?;
+        let node = cluster.any_node().await;
+        quorate(node, "move-records patients --to a,b").await?;
+        edit_files(&cluster, "databases.b", "")?;
+        form_anew(&cluster, &["a"]).await?;
+        status_with(node, "knows of shards in the database b").await;
+        edit_files(&cluster, "databases.b", "databases.b.url_file = 'b'")?;
+        edit_files(&cluster, LIST, &format!("{LIST} = ['a', 'b']"))?;
+        restart_all(&cluster).await?;
+        books.check(node).await
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_database_that_went_back_while_all_nodes_were_dead_is_refused_until_the_loss_is_accepted() {
+    simulate(async || {
+        let (cluster, books) = start(&REGIONS, &["a", "b"]).await?;
+        let node = cluster.any_node().await;
+        books.check(node).await?;
+        let said = quorate(node, "accept-loss patients").await?;
+        assert!(said.contains("has left: 0"), "{said}");
+        cluster.back_up_database("b");
+        books.fill(node, 1).await?;
+        sleep(15 * SECOND).await;
+        for node in cluster.nodes() {
+            node.kill().await;
+        }
+        cluster.roll_back_database("b");
+        restart_all(&cluster).await?;
+        let visits = async |id| {
+            let chart = books.on(node).saved::<Chart>(&books.key(id)).await;
+            chart.map(|it| it.expect("a chart").visits.len())
+        };
+        let found = join_all((0..24).map(visits)).await;
+        assert!(found.iter().flatten().all(|it| *it == 4), "{found:?}");
+        let lost = found.iter().position(Result::is_err).ok_or("no refusal")?;
+        assert!(format!("{:?}", found[lost]).contains("has lost commits"));
+
+        quorate(node, "accept-loss patients").await?;
+        while join_all((0..24).map(visits))
+            .await
+            .iter()
+            .any(Result::is_err)
+        {
+            sleep(SECOND).await;
+        }
+        let found = join_all((0..24).map(visits)).await;
+        assert!(found.iter().flatten().any(|it| *it == 3), "{found:?}");
+        books.fill(node, 1).await
+    });
+}
+
+pub(super) static COUNTERS: Name<Counter> = Name::new("counters");
 
 #[actor]
-struct Counter(#[autosaved] u32);
+pub(super) struct Counter(#[autosaved] u32);
 
 #[actor]
 impl Counter {

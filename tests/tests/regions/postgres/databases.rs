@@ -15,11 +15,12 @@ use super::server::Server;
 use crate::databases::clinic::{Books, Gate};
 use crate::databases::{Outcome, REGIONS, assert_refused, confined, quorate, status_with};
 
-const LIST: &str = "singletons.patients.databases";
-const RECORDS: &str = "SELECT count(*) FROM quorate_records";
-const OPENED: &str = "SELECT count(*) FROM quorate_shards WHERE is_opened AND shard !~ 'rows'";
+pub(super) const LIST: &str = "singletons.patients.databases";
+pub(super) const RECORDS: &str = "SELECT count(*) FROM quorate_records";
+pub(super) const OPENED: &str =
+    "SELECT count(*) FROM quorate_shards WHERE is_opened AND shard !~ 'rows'";
 
-fn with_servers(config: ConfigBuilder, servers: &[(&str, &Server)]) -> ConfigBuilder {
+pub(super) fn with_servers(config: ConfigBuilder, servers: &[(&str, &Server)]) -> ConfigBuilder {
     // Unoptimised nodes on a busy machine would lose the short leases of a test.
     let config = config.set("timings.lease", "7s");
     servers.iter().fold(config, |config, (name, server)| {
@@ -167,45 +168,14 @@ async fn no_shard_moves_to_a_database_that_differs_between_nodes_or_is_down() ->
     let command = "move-records patients --to a,b";
     assert_refused(node, command, "to different databases").await;
     b.kill();
-    assert_refused(
-        node,
-        command,
-        "in the database b, PostgreSQL is unavailable",
-    )
+    until("the outage", async || {
+        let refusal = quorate(node, command).await.expect_err(command);
+        let outage = "in the database b, PostgreSQL is unavailable";
+        refusal.contains(outage).then_some(())
+    })
     .await;
     status_with(node, "a (64)").await;
     Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: .ci/run postgres"]
-async fn a_new_name_opens_no_shard_while_a_database_differs_between_nodes() -> Outcome {
-    let (a, b) = tokio::join!(Server::new(), Server::new());
-    // No shard can open before both nodes hold some.
-    a.kill();
-    let configure = |it| {
-        with_servers(it, &[("a", &a), ("b", &b)])
-            .set("databases.a.timeout", "2s")
-            .set(LIST, ["a", "b"])
-    };
-    let cluster =
-        TestCluster::start_with(&[("eu-a", 2)], configure, Gate::default().program()).await?;
-    let [node, other] = [0, 1].map(|it| cluster.node("eu-a", it));
-    mislead(node, other, &b).await?;
-    a.start();
-    let status = status_with(node, "to different databases").await;
-    assert!(status.contains("correct databases.b.url_file"), "{status}");
-    assert_eq!(a.sql(OPENED).await, ["0"]);
-
-    fs::copy(b.file("url"), b.file("wrong"))?;
-    other.leave().await?;
-    other.restart().await?;
-    for server in [&a, &b] {
-        server.until(OPENED, "32").await;
-    }
-    let books = Books::new(None, "w", 8);
-    books.fill(node, 1).await?;
-    books.check(node).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -248,18 +218,11 @@ async fn a_name_whose_database_was_emptied_is_restored_as_the_manual_says() -> O
     node.restart().await?;
     status_with(node, "in the database b, PostgreSQL lacks the records").await;
 
-    let page = include_str!("../../../../docs/operate/postgres.md");
-    let section = page
-        .split_once("### The records are lost")
-        .ok_or("no section")?;
-    let statements = section.1.split("```").nth(1).ok_or("no statements")?;
-    b.sql(&statements["sql".len()..].replace("shop/carts", "test/patients"))
-        .await;
+    quorate(node, "accept-loss patients").await?;
     let restore = "restore $all --name patients --replace --undo $undo --unsent run";
     b.until(OPENED, "32").await;
     quorate(node, restore).await?;
     books.check(node).await?;
-    // The statements have also added the shards of the other database, which can still move here.
     quorate(node, "move-records patients --to b").await?;
     assert_eq!(a.sql(RECORDS).await, ["0"]);
     books.check(node).await

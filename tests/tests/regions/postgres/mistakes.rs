@@ -4,6 +4,7 @@ use std::convert::identity;
 use std::fs;
 
 use quorate_regions::cli::Exit;
+use quorate_regions::config::ConfigBuilder;
 use tests::authority::Authority;
 
 use super::server::{PASSWORD, Server};
@@ -11,6 +12,7 @@ use super::{
     ONE_NODE, add, all_shards_open, assert_refused, impatient, in_postgres, items, program,
     quorate, start, views,
 };
+use crate::databases::edit_files;
 
 /// Returns the statement of the manual that begins with these words, for the cluster of a test.
 fn from_the_manual(start: &str) -> String {
@@ -69,7 +71,7 @@ async fn a_node_uses_only_the_certified_server_and_the_agreed_database() {
 
     server.sql("TRUNCATE quorate_records").await;
     assert_refused(node, "ann", "was emptied").await;
-    server.sql(&from_the_manual("INSERT")).await;
+    assert_eq!(quorate(node, "accept-loss carts").await.0, Exit::Well);
     add(node, "ann", "milk").await;
     assert!(!items(node, "ann").await.contains(&"tea".to_owned()));
 }
@@ -90,20 +92,30 @@ async fn a_cluster_gets_the_records_of_another_only_from_an_operator() {
     assert_eq!(views(&server, "ann").await, both);
     tokio::join!(lost.kill("east"), neighbour.kill("east"));
 
-    let (anew, in_regions) = tokio::join!(
+    let in_regions = |config: ConfigBuilder| config.set("singletons.carts.store", "regions");
+    let (anew, in_regions, unaware) = tokio::join!(
         start(&server, &ONE_NODE, in_postgres, program),
+        start(&server, &ONE_NODE, in_regions, program),
         start(&server, &ONE_NODE, identity, program)
     );
+    assert_refused(
+        unaware.node("east", 0),
+        "ann",
+        "postgres has records of the shard",
+    )
+    .await;
+    unaware.kill("east").await;
     assert_refused(anew.node("east", 0), "ann", "another cluster").await;
     anew.kill("east").await;
     server.sql(&from_the_manual("UPDATE")).await;
 
     // A move would replace the released records.
-    let (exit, text) = quorate(
-        in_regions.node("east", 0),
-        "move-records carts --to postgres",
-    )
-    .await;
+    let node = in_regions.node("east", 0);
+    add(node, "ann", "honey").await;
+    edit_files(&in_regions, "singletons.carts.store", "").expect("a file");
+    node.restart().await.expect("it starts");
+    assert_eq!(items(node, "ann").await, ["honey"]);
+    let (exit, text) = quorate(node, "move-records carts --to postgres").await;
     assert!(
         exit == Exit::Problem && text.contains("already has"),
         "{text}"
@@ -140,4 +152,20 @@ async fn new_nodes_whose_files_name_different_stores_agree_on_one() {
         let records = server.sql("SELECT count(*) FROM quorate_records").await;
         assert!(records == ["0"] || records == ["100"], "{records:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn no_table_is_created_in_a_public_schema_that_other_roles_would_read() {
+    let server = Server::new().await;
+    let provider = "CREATE ROLE anon;
+        ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO anon";
+    server.sql(provider).await;
+    let cluster = start(&server, &ONE_NODE, impatient, program).await;
+    let node = cluster.node("east", 0);
+    assert_refused(node, "ann", "would give other roles access").await;
+    server.sql("CREATE SCHEMA AUTHORIZATION CURRENT_USER").await;
+    add(node, "ann", "tea").await;
+    let schemas = "SELECT schemaname FROM pg_tables WHERE tablename = 'quorate_records'";
+    assert_eq!(server.sql(schemas).await, ["postgres"]);
 }

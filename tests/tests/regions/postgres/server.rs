@@ -116,22 +116,29 @@ impl Server {
 
     /// Runs statements, and returns the first column of their rows.
     pub(super) async fn sql(&self, sql: &str) -> Vec<String> {
+        self.try_sql(sql).await.expect(sql)
+    }
+
+    async fn try_sql(&self, sql: &str) -> Result<Vec<String>, tokio_postgres::Error> {
         let mut config = tokio_postgres::Config::new();
         config.host_path(self.folder.path()).user("postgres");
         config.port(self.port.number);
         let (client, socket) = config.connect(NoTls).await.expect("a connection");
         tokio::spawn(socket);
-        let messages = client.simple_query(sql).await.expect(sql);
+        let messages = client.simple_query(sql).await?;
         let rows = messages.iter().filter_map(|message| match message {
             SimpleQueryMessage::Row(row) => Some(row.get(0).unwrap_or("NULL").to_owned()),
             _ => None,
         });
-        rows.collect()
+        Ok(rows.collect())
     }
 
-    /// Waits until a query returns this value.
+    /// Waits until a query returns this value. Its tables may not exist yet.
     pub(crate) async fn until(&self, sql: &'static str, value: &str) {
-        until(sql, async || (self.sql(sql).await == [value]).then_some(())).await;
+        until(sql, async || {
+            (self.try_sql(sql).await.ok()? == [value]).then_some(())
+        })
+        .await;
     }
 
     /// Changes a setting, also for the sessions that exist.

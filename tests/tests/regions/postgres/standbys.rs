@@ -5,8 +5,8 @@ use tokio::net::TcpListener;
 
 use super::server::{PASSWORD, Server};
 use super::{
-    CARTS, ONE_NODE, add, all_shards_open, fill, impatient, in_postgres, items, numbers, program,
-    quorate, start, try_add, views,
+    CARTS, ONE_NODE, add, all_shards_open, assert_refused, fill, impatient, in_postgres, items,
+    numbers, program, quorate, start, try_add, views,
 };
 
 const SESSIONS: &str = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'quorate'";
@@ -58,7 +58,7 @@ async fn a_node_finds_the_primary_behind_a_silent_host_and_a_standby() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL: .ci/run postgres"]
-async fn only_a_fail_over_that_loses_a_commit_stays_in_the_status() {
+async fn only_a_fail_over_that_loses_a_commit_stops_a_shard_until_the_loss_is_accepted() {
     let primary = Server::new().await;
     let cluster = start(&primary, &ONE_NODE, in_postgres, program).await;
     let node = cluster.node("east", 0);
@@ -74,14 +74,11 @@ async fn only_a_fail_over_that_loses_a_commit_stays_in_the_status() {
     standby.run("pg_ctl promote");
     primary.proxy.lead_to(Some(standby.port.number));
     primary.proxy.cut();
+    assert_refused(node, "ann", "has lost commits of test/carts").await;
+    let (_, said) = quorate(node, "accept-loss carts").await;
+    assert!(!said.contains(": 0"), "{said}");
     add(node, "ann", "bread").await;
-    until("the loss in the status", async || {
-        let (_, status) = quorate(node, "status").await;
-        status
-            .contains("has lost commits of test/carts")
-            .then_some(())
-    })
-    .await;
+    assert_eq!(items(node, "ann").await, ["tea", "milk", "bread"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -34,6 +34,7 @@ fn the_markers_of_formats_2_and_4_are_read() {
                 has_rows: false,
                 source_identity: identity,
                 confinement: Confinement::default(),
+                memory: DatabaseMemory::default(),
             },
             SavedStates::default(),
         );
@@ -74,15 +75,26 @@ fn a_marker_with_named_databases_keeps_its_bytes() {
         has_rows: true,
         source_identity: StoreIdentity(4),
         confinement: postcard::from_bytes(&[1, 1, b'e']).expect("a region"),
+        memory: DatabaseMemory::default(),
     };
-    let bytes = [6, 2, 1, b'b', 4, 2, 2, 1, b'a', 1, 8, 1, 1, b'e', 0, 0];
-    let mut saved = marker
-        .encode(&SavedStates::default())
-        .expect("it is encoded");
-    assert_eq!(saved.bytes, bytes);
-    assert_eq!(Marker::peek(MARKER_SHAPE, &bytes), Some(marker));
-    while saved.bytes.pop().is_some() {
-        assert!(Marker::decode(Some(saved.clone())).is_err());
+    let fields = [2, 1, b'b', 4, 2, 2, 1, b'a', 1, 8, 1, 1, b'e'];
+    let memory = [1, 6, 10, 12, 14, 16];
+    let remembering = Marker {
+        memory: postcard::from_bytes(&memory).expect("a memory"),
+        ..marker.clone()
+    };
+    let cases = [
+        (marker, [&[6], &fields[..], &[0, 0]].concat()),
+        (remembering, [&[7], &fields[..], &memory, &[0, 0]].concat()),
+    ];
+    for (marker, bytes) in cases {
+        let saved = marker.encode(&SavedStates::default());
+        let mut saved = saved.expect("it is encoded");
+        assert_eq!(saved.bytes, bytes);
+        assert_eq!(Marker::peek(MARKER_SHAPE, &bytes), Some(marker));
+        while saved.bytes.pop().is_some() {
+            assert!(Marker::decode(Some(saved.clone())).is_err());
+        }
     }
 }
 

@@ -16,7 +16,7 @@ const CALL: &str = "client operator";
 const CHANGE: &str = "operator";
 
 /// The commands that ask a cluster, and the roles that may. `ROLE` stands for the one that asks.
-const DECISIONS: [(&str, &str); 36] = [
+const DECISIONS: [(&str, &str); 37] = [
     ("discover @regions.toml", "client viewer backup operator"),
     // The cluster exists, so the command orders nothing. `internal` tries the order.
     ("form", VIEW),
@@ -55,6 +55,7 @@ const DECISIONS: [(&str, &str); 36] = [
     ("remove-region east", CHANGE),
     ("retire none", CHANGE),
     ("unrevoke none", CHANGE),
+    ("accept-loss none", CHANGE),
     ("drain east/n0", CHANGE),
     ("drain east/n0 --force", CHANGE),
 ];

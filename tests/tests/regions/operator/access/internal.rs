@@ -48,6 +48,9 @@ decisions! {
     DiskReporter "quorate-regions::DiskReporter" "quorate.disk" {
         "viewer backup operator": problems,
     }
+    StoreReporter "quorate-regions::StoreReporter" "quorate.stores" {
+        "": search_token databases_beside confinement,
+    }
     Founder "quorate-regions::Founder" "quorate.founder" {
         "viewer backup operator": obstacle,
         "operator": form,
@@ -60,7 +63,8 @@ decisions! {
         "backup operator": tree backup,
         // The handlers of these decide, as `commands` and the test of unsent messages show.
         "client viewer backup operator": keys state request_state unsent workflows drain force_drain
-            hand_off retire move_records change_regions set_scope act_on_key unrevoke methods call,
+            hand_off retire move_records change_regions set_scope act_on_key unrevoke methods call
+            accept_loss,
         "": own_plan disk retire_own unreached own_state,
     }
     Shard "quorate-regions::Shard" "purses.shard-0" {
@@ -68,7 +72,7 @@ decisions! {
         "backup operator": record keys,
         "operator": forget,
         "": act storage move_records shown_record drop_message shown_entries unsent
-            usage database_id,
+            usage database_id accept_loss,
     }
 }
 

@@ -1,6 +1,6 @@
-//! Checks that each database name leads all holders of a name's shards to the same database, before
-//! a shard is put into that database (P3, P4). Otherwise a wrong URL on one node would scatter the
-//! shards, and afterwards no URL would be right for all of them.
+//! Compares the databases of all holders of a name, before a shard is put into one. A holder of
+//! 0.1.4 takes part in no other comparison. The next release deletes this folder, and the method
+//! `database_id` of a shard.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
