@@ -34,6 +34,8 @@ pub(crate) mod server;
 mod standbys;
 #[cfg(feature = "slow")]
 mod stores;
+#[cfg(feature = "slow")]
+mod wrong_databases;
 
 use std::convert::identity;
 
