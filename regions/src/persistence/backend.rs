@@ -62,8 +62,8 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// that is a database.
     fn introduce(&self, marker: &Marker) -> Storing<Option<DatabaseId>>;
 
-    /// Returns whether a marker may have a [`DatabaseMemory`](super::migration::DatabaseMemory).
-    fn may_remember(&self) -> bool;
+    /// Returns whether the shard may store and send what the previous release would misread.
+    fn is_upgraded(&self) -> bool;
 
     /// Opens the shard in a store. Fails if the node's configuration does not describe the store.
     fn open(&self, store: &StoreName, claim: StoreClaim) -> Result<Arc<dyn ShardStore>, SaveError>;

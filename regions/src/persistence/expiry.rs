@@ -13,6 +13,7 @@ use quorate::host::Mutex;
 use super::lifetime::{after_first_end, first_end, with_lifetime};
 use super::migration::StoreLayout;
 use super::rows::SaveFacts;
+use super::sealed_keys::is_sealed;
 use super::shard_records::ShardRecords;
 use crate::mutations::Mutation;
 use crate::persistence::{KeyPage, LoadedRecord};
@@ -109,7 +110,8 @@ impl ShardRecords {
         } else {
             (self.expired_keys(layout).await?, limit)
         };
-        let KeyPage { keys, next } = layout.keys(from, limit).await?;
+        let KeyPage { mut keys, next } = layout.keys(from, limit).await?;
+        keys.retain(|it| !is_sealed(it));
         let suspects = &suspects;
         let checks = stream::iter(keys).map(|key| async move {
             let is_sure = suspects.as_ref().is_some_and(|it| !it.contains(&key));

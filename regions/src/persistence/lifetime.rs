@@ -17,12 +17,15 @@ use crate::mutations::Mutation;
 use crate::records::{Agenda, Record, WallTime};
 
 use super::convert::{record_of, stored};
+use super::sealed_keys::secret_of;
 
 /// The end of the year 9999, which every database can express.
 const LAST_EXPIRY: u64 = 253_402_300_799_999;
 
 /// Returns the record as it is saved at `now`, for a spec with the lifetime `wanted`.
 pub(super) fn stamped(mut record: Record, now: WallTime, wanted: Option<Duration>) -> Record {
+    // A restore saves a secret with the lifetime of the actors.
+    let wanted = wanted.filter(|_| secret_of(&record).is_none());
     let mut expires_at = wanted.map(|it| now.after(it));
     // Only a supervised child has arguments, and its record stays until the child is stopped.
     if let Some(state) = packed(&record).filter(|_| record.arguments.is_none())

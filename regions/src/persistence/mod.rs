@@ -47,6 +47,7 @@ mod migration;
 mod postgres;
 mod quorum;
 mod rows;
+mod sealed_keys;
 mod shard_records;
 mod slots;
 mod stores;
@@ -70,6 +71,7 @@ pub(crate) use quorum::{Gate, QuorumStore};
 #[cfg(feature = "admin")]
 pub(crate) use rows::restored_space;
 pub(crate) use rows::{LastRecord, LeaseRows, SingletonRows};
+pub(crate) use sealed_keys::is_sealed;
 pub(crate) use shard_records::{ShardRecords, ViewedRecord};
 pub(crate) use stores::{
     ClaimedShard, DatabaseMaker, StoreClaim, StoreIdentity, Stores, WriteCounter,

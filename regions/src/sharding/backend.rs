@@ -202,7 +202,7 @@ impl ShardBackend for NodeBackend {
         })
     }
 
-    fn may_remember(&self) -> bool {
+    fn is_upgraded(&self) -> bool {
         self.name.is_upgraded()
     }
 

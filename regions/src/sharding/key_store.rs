@@ -220,6 +220,10 @@ impl StateStore for KeyStore {
         true
     }
 
+    fn sealed_key(&self) -> Option<Storing<String>> {
+        self.shared.records.sealed_key(&self.shared.key)
+    }
+
     fn note_unsaved_end(&self) {
         self.shared.loaded.lock().has_unsaved_end = true;
     }

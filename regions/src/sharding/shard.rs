@@ -28,7 +28,7 @@ use tokio::task::JoinSet;
 use crate::access::{AuditedAction, Right};
 use crate::format::{self, FormatVersion};
 use crate::hosting::{ShownEntries, TablePosition, Task, UnsentRequest};
-use crate::persistence::{IndexRange, MoveOrder, ShapedBytes, ShardRecords, stored};
+use crate::persistence::{IndexRange, MoveOrder, ShapedBytes, ShardRecords, is_sealed, stored};
 
 pub(crate) use self::answers::{KeyAddress, Opened, Refused};
 pub(super) use self::held::HeldActors;
@@ -257,7 +257,7 @@ impl Shard {
         query: MarkQuery,
         reply: ReplyPort<Result<Option<u64>, Refused>>,
     ) {
-        self.answer(Arc::clone(&self.held).mark(id, query), reply);
+        self.answer_for(id, reply, move |held, id| held.mark(id, query));
     }
 
     /// See [`HeldShard::release`].
@@ -267,7 +267,7 @@ impl Shard {
         release: DurableAttempt,
         reply: ReplyPort<Result<Released, Refused>>,
     ) {
-        self.answer(Arc::clone(&self.held).release(key, release), reply);
+        self.answer_for(key, reply, move |held, key| held.release(key, release));
     }
 
     /// Returns an [`UnsentAnswer`](crate::hosting::UnsentAnswer).
@@ -342,6 +342,10 @@ impl Shard {
     }
 
     fn open_for(&mut self, caller: Caller, key: String, reply: ReplyPort<Opened>) {
+        if is_sealed(&key) {
+            let held = Arc::clone(&self.held);
+            return self.spawn(async move { reply.send(open_sealed(held, caller, key).await) });
+        }
         if let Err(refused) = self.held.data().start_filter.check(&key, caller) {
             return reply.send(refused.into());
         }
@@ -364,6 +368,21 @@ impl Shard {
                 opened => reply.send(opened),
             }
         });
+    }
+
+    /// Answers a courier about a key, which may be sealed.
+    fn answer_for<T: Send + 'static>(
+        &mut self,
+        key: String,
+        reply: ReplyPort<Result<T, Refused>>,
+        work: impl FnOnce(Arc<dyn HeldShard>, String) -> Task<Result<T, Refused>> + Send + 'static,
+    ) {
+        let held = Arc::clone(&self.held);
+        let answer = async move {
+            let key = held.data().records.unsealed(key).await?;
+            work(held, key).await
+        };
+        self.answer(Box::pin(answer), reply);
     }
 
     fn answer_encoded<T: Serialize, F>(
@@ -408,6 +427,19 @@ async fn open(held: Arc<dyn HeldShard>, key: String, slot: Option<StoreSlot>) ->
         return Opened::Moving;
     }
     opened
+}
+
+/// Opens the key of an actor that gets the reply to its durable call.
+async fn open_sealed(held: Arc<dyn HeldShard>, caller: Caller, sealed: String) -> Opened {
+    let unsealing = async {
+        held.data().check_store().await?;
+        let key = held.data().records.unsealed(sealed).await?;
+        held.data().start_filter.check(&key, caller).map(|()| key)
+    };
+    match unsealing.await {
+        Ok(key) => open(held, key, None).await,
+        Err(refused) => refused.into(),
+    }
 }
 
 fn encoded(answer: &impl Serialize) -> EncodedAnswer {

@@ -24,7 +24,7 @@ use crate::runtime::log_limiter::LogLimiter;
 use crate::storage::pauses::random_share;
 use crate::storage::{
     BatchFailure, BatchFault, BatchResult, DurableAttempt, MarkQuery, Released, RestoreHold,
-    StateStore, millis_of,
+    StateStore, Storing, millis_of,
 };
 
 /// The most batches that one sender has in flight, each for a different receiver. Batches of
@@ -162,8 +162,9 @@ impl Courier {
                     effects.spawn(erased(courier.run_effects(batch, now, hold)));
                 } else {
                     first_attempts.note(&batch, begun);
+                    let sealed = batch.has_calls().then(|| store.sealed_key()).flatten();
                     under_way.spawn(async move {
-                        let sent = until_held(hold, courier.send(&batch, now)).await;
+                        let sent = until_held(hold, courier.send(&batch, now, sealed)).await;
                         (sent.unwrap_or_else(|failure| (0, Some(failure))), batch)
                     });
                 }
@@ -221,10 +222,22 @@ impl Courier {
 
     /// Sends one batch. `now` must have been read before the lease is checked, so that an attempt
     /// cannot get a deadline that was computed after the lease was lost (D7).
-    async fn send(&self, batch: &SendBatch, now: u64) -> BatchResult {
+    async fn send(
+        &self,
+        batch: &SendBatch,
+        now: u64,
+        sealed_key: Option<Storing<String>>,
+    ) -> BatchResult {
         let refused = |why: &str| (0, Some(BatchFault::Refusal.because(why)));
         let Some(receiver) = self.receivers.named(&batch.to) else {
             return refused("the sender's node has not registered the name of the receiver");
+        };
+        let sealed_key = match sealed_key {
+            None => None,
+            Some(sealing) => match sealing.await {
+                Ok(key) => Some(key),
+                Err(error) => return (0, Some(BatchFault::Transient.because(error.to_string()))),
+            },
         };
         let mut previous = 0;
         let attempt = |unsent: &Arc<UnsentMessage>| DurableAttempt {
@@ -233,7 +246,10 @@ impl Courier {
             previous: std::mem::replace(&mut previous, unsent.mark.number),
             valid_until: now + ATTEMPT_LASTS,
             is_release: batch.is_release,
-            method: unsent.message.saved_method().into_owned(),
+            method: match &sealed_key {
+                Some(key) => unsent.message.saved_method_from(key),
+                None => unsent.message.saved_method().into_owned(),
+            },
             shape: unsent.message.arguments.shape,
             arguments: unsent.message.arguments.bytes.clone(),
         };

@@ -109,6 +109,15 @@ impl BatchFault {
 }
 
 impl SendBatch {
+    /// Returns whether the receiver will save a return address.
+    pub(super) fn has_calls(&self) -> bool {
+        !self.is_release
+            && self
+                .messages
+                .iter()
+                .any(|it| it.message.callback().is_some())
+    }
+
     pub(super) fn has_effects(&self) -> bool {
         self.messages.first().is_some_and(|it| it.effect.is_some())
     }

@@ -76,7 +76,21 @@ impl SavedMessage {
 
     /// Returns the name of the method with the attachment.
     pub(crate) fn saved_method(&self) -> Cow<'_, str> {
-        let Some(attachment) = &self.attachment else {
+        self.method_with(self.attachment.as_deref())
+    }
+
+    /// As [`saved_method`](Self::saved_method), with another key in the return address of a call.
+    pub(crate) fn saved_method_from(&self, key: &str) -> String {
+        let mut attachment = self.attachment.as_deref().cloned();
+        let callback = attachment.as_mut().and_then(|it| it.callback.as_mut());
+        if let Some(actor) = callback.and_then(|it| it.actor.as_mut()) {
+            *actor = RefName::new(actor.parts().0, key);
+        }
+        self.method_with(attachment.as_ref()).into_owned()
+    }
+
+    fn method_with(&self, attachment: Option<&MessageAttachment>) -> Cow<'_, str> {
+        let Some(attachment) = attachment else {
             return Cow::Borrowed(&self.method);
         };
         let digits = hex::encode(attachment.encode());

@@ -14,6 +14,7 @@
 //! saved_trace    the trace of a reminder or a durable message
 //! key_receipts   the idempotency keys and replies of calls that may be repeated
 //! repetition     tells a repeated call from a different call with the same idempotency key
+//! secret         a record that belongs to no actor, and has a secret of its cluster
 //! state_end      the expiry of a state whose record stays longer for its receipts
 //! ```
 //! A *receipt* is the saved proof that a message was handled. A *space* is one set of the actor's
@@ -30,6 +31,7 @@ mod period;
 mod repetition;
 pub(crate) mod risk;
 mod saved_trace;
+mod secret;
 mod state_end;
 mod table_numbers;
 

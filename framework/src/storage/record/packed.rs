@@ -17,6 +17,7 @@
 //! tag 8      see `table_numbers.rs`                                      the last keys of tables
 //! tag 16     saved_at:u64 end:u64                                        when the state expires
 //! tag 17     number:u64 complement:u64                                   `FileStore`'s save number
+//! tag 18     see `secret.rs`                                             a secret of a cluster
 //! tag 32     see `restore_hold.rs`                                       the hold of a restore
 //! bytes      length:u32 and that many bytes
 //! ```

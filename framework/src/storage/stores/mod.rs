@@ -123,6 +123,13 @@ pub trait StateStore: Send + Sync + 'static {
         false
     }
 
+    /// Returns a stand-in for the actor's key, if the key must not rest at the receivers of the
+    /// actor's durable calls (J7).
+    #[doc(hidden)]
+    fn sealed_key(&self) -> Option<Storing<String>> {
+        None
+    }
+
     /// Notes that the actor was to stop as expected, but fails because its last write has failed.
     #[doc(hidden)]
     fn note_unsaved_end(&self) {}

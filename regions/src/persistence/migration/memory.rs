@@ -81,7 +81,7 @@ impl MemoryKeeper {
 
     /// Returns the marker with all that is known now.
     pub(super) fn update(&self, mut marker: Marker, stores: &OpenStores) -> Marker {
-        if !self.backend.may_remember() {
+        if !self.backend.is_upgraded() {
             return marker;
         }
         let left = marker.stores().next().filter(|it| **it != marker.store);

@@ -225,7 +225,7 @@ impl ShardBackend for Holder {
         Box::pin(ready(Ok(None)))
     }
 
-    fn may_remember(&self) -> bool {
+    fn is_upgraded(&self) -> bool {
         true
     }
 

@@ -181,6 +181,10 @@ impl StateStore for OutboxStore {
         true
     }
 
+    fn sealed_key(&self) -> Option<Storing<String>> {
+        self.data.records.sealed_key(&self.key)
+    }
+
     fn note_waiting(&self, work: Vec<WaitingWork>) {
         self.data.store.problems.note_waiting(&self.key, work);
     }

@@ -13,6 +13,7 @@ use quorate::{Actor, ActorRef, ExitReason, System};
 use tokio::runtime::Handle;
 
 use crate::id::shard_of;
+use crate::persistence::is_sealed;
 use crate::sharding::caller::records::NamedRecords;
 use crate::sharding::keyed::too_long;
 use crate::sharding::shard::{KEY_BYTES_MAX, KeyAddress, Shard};
@@ -205,7 +206,8 @@ impl KeyedName {
 
     /// Returns the redirector of the ref to a key's actor, which has the type of this name.
     pub(crate) fn find<A: Actor>(&self, key: &str) -> Redirector<A> {
-        if key.len() > KEY_BYTES_MAX {
+        // A sealed key is longer than the key that it stands for.
+        if key.len() > KEY_BYTES_MAX * (1 + usize::from(is_sealed(key))) {
             return failing(&too_long(key));
         }
         let mut known = self.known[shard_of(key)].lock();

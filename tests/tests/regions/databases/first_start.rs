@@ -45,7 +45,8 @@ fn a_renamed_name_does_not_start_in_a_rolling_deploy_until_the_old_one_is_retire
                 .keyed(GUESTS, |_| Patient::spec(Gate::default()))
         })
         .await?;
-        let added = new.keyed(TALLIES).get("ann").add().timeout(30 * SECOND);
+        let tally = new.keyed(TALLIES).get("ann");
+        let added = tally.add().timeout(30 * SECOND);
         let refusal = format!("{:?}", added.await.expect_err("it does not start"));
         assert!(refusal.contains("this program lacks counters"), "{refusal}");
         status_with(old, "tallies has no data yet").await;

@@ -42,6 +42,11 @@ async fn intake(w: Steps, key: String) -> Result<(), String> {
     w.call("refer", patient.refer(0, w.id().to_owned())).await
 }
 
+async fn intake_abroad(w: Steps, key: String) -> Result<(), String> {
+    let patient = w.keyed(PATIENTS).at("us").get(&key);
+    w.call("refer", patient.refer(0, String::new())).await
+}
+
 /// Returns a copy of a node's file that knows of no confinement, as an earlier release would.
 fn unaware_file(node: &TestNode) -> Outcome<PathBuf> {
     let file = node.config_file().with_file_name("unaware.toml");
@@ -140,6 +145,52 @@ fn no_planted_word_leaves_a_confined_place() {
             assert!(!text.is_empty(), "the {source} is empty");
             assert!(source != "log" || text.contains("(confined)"));
         }
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn the_reply_to_a_confined_workflow_waits_abroad_without_its_id_and_arrives_after_a_restore() {
+    simulate(async || {
+        let program = |it| Gate::default().program()(it).workflow(INTAKES, intake_abroad);
+        let configure = |it| confined(confined(it, "patients"), "intakes");
+        let cluster = TestCluster::start_with(&REGIONS, configure, program).await?;
+        cluster.settle().await?;
+        // Each shard must have its marker before the dump, or its database would be another one.
+        quorate(cluster.node("eu-a", 0), "keys intakes@eu").await?;
+        cluster.back_up_database("eu");
+        let (eu, us) = (cluster.node("eu-a", 0), cluster.node("us", 0));
+        // The delay keeps the reply in America for long enough to see it.
+        for region in ["eu-a", "eu-b"] {
+            cluster.set_round_trip(region, "us", SECOND / 5);
+        }
+        let flow = |node: &TestNode| node.workflows(INTAKES).at("eu").get("flow-zebra");
+        flow(eu).start("ann".to_owned()).await??;
+        let abroad = || {
+            let records = cluster.dump_database("us").into_iter();
+            String::from_utf8_lossy(&records.flat_map(|it| it.2).collect::<Vec<_>>()).into_owned()
+        };
+        while !abroad().contains("intakes@eu") {
+            sleep(SECOND / 100).await;
+        }
+        assert!(!abroad().contains(WORD), "{}", abroad());
+
+        // The secret is no key of the place, and it returns with the place's backup.
+        cluster.cut("us");
+        sleep(20 * SECOND).await;
+        let keys = quorate(eu, "keys intakes@eu").await?;
+        assert_eq!(keys.trim(), "flow-zebra");
+        quorate(eu, "backup --name intakes@eu $flows").await?;
+        cluster.roll_back_database("eu");
+        quorate(eu, "accept-loss intakes@eu").await?;
+        let restore =
+            "restore $flows --name intakes@eu --replace --undo $undo --unsent run --overdue run";
+        quorate(eu, restore).await?;
+        cluster.heal();
+        let outcome = flow(us).outcome().await?;
+        assert_eq!(outcome, WorkflowOutcome::Done(()));
+        status_with(us, "All is well").await;
         Ok(())
     });
 }
