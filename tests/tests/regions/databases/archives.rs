@@ -11,6 +11,10 @@ use super::{
     restart_all, simulate, status_with,
 };
 
+/// A simulation keeps the objects in memory, so the folders of the archives need only exist.
+const SRC: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src");
+const TESTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
+
 /// The common archive, and perhaps that of the place `eu`.
 pub(super) struct Archives {
     keys: TempDir,
@@ -26,17 +30,16 @@ impl Archives {
         Ok(Self { keys, has_place })
     }
 
-    /// A simulation keeps the objects in memory, so the folders need only exist.
     pub(super) fn add_to(&self, config: ConfigBuilder) -> ConfigBuilder {
         let key = |name| self.keys.path().join(name);
         let config = config
-            .set("archive.url", "src")
+            .set("archive.url", SRC)
             .set("archive.key_file", key("all"));
         if !self.has_place {
             return config;
         }
         config
-            .set("archives.eu.url", "tests")
+            .set("archives.eu.url", TESTS)
             .set("archives.eu.key_file", key("eu"))
     }
 
@@ -81,7 +84,7 @@ fn all_archives_are_restored_at_their_newest_common_moment() {
         let visits = async {
             sleep(2 * SECOND).await;
             Books::new(Some("us"), "late", 4).fill(us, 1).await?;
-            Ok(status_with(us, "the archive tests can restore nothing").await)
+            Ok(status_with(us, "/tests can restore nothing").await)
         };
         archives.during(&cluster, visits).await?;
         assert!(
@@ -155,7 +158,7 @@ fn the_places_of_two_countries_are_restored_together_and_stay_confined() {
         let key = TempDir::new()?;
         let configure = |config| {
             let config = confined(config, "patients").set("databases.us.regions", ["us"]);
-            [("eu", "src"), ("us", "tests")]
+            [("eu", SRC), ("us", TESTS)]
                 .into_iter()
                 .fold(config, |config, (place, url)| {
                     config.set(&format!("archives.{place}.url"), url).set(
@@ -231,7 +234,7 @@ fn the_common_archive_gets_nothing_of_a_place_from_its_confinement_on() {
 
         let lines = format!(
             "singletons.patients.databases = {{ eu = ['eu'], us = ['regions'] }}
-             archives.eu = {{ url = 'tests', key_file = '{}' }}",
+             archives.eu = {{ url = '{TESTS}', key_file = '{}' }}",
             archives.keys.path().join("eu").display()
         );
         edit_files(&cluster, "singletons.patients.databases", &lines)?;
