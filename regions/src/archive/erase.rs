@@ -2,6 +2,7 @@
 //! rewrites each object of the archive that contains the key (H8).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,9 +17,11 @@ use super::erasures::Erasures;
 use super::error::{ATTEMPTS_MAX, ArchiveError};
 use super::objects::{ArchiveStore, ItemRange, MergedItems, REQUESTS_MAX};
 use crate::backup::client::PROGRESS_EVERY;
+use crate::backup::client::confined::confined_place;
 use crate::backup::client::holders::Holders;
 use crate::backup::client::selection::only;
 use crate::backup::protocol::{BackupRequest, BasePage, BasePosition, NameKind};
+use crate::config::Config;
 use crate::id::Part;
 use crate::journal::{ItemValue, JournalPage, JournalRequest, Tick};
 use crate::os::wall_clock;
@@ -29,10 +32,10 @@ use crate::terminal::Printer;
 /// The longest wait until the key's last saves have reached the archive.
 const WRITE_WAIT: Duration = Duration::from_secs(5);
 
-/// The erasure of one key.
+/// The erasure of one key from one archive.
 struct KeyErasure<'a> {
     store: &'a Arc<ArchiveStore>,
-    part: Part,
+    part: &'a Part,
     key: &'a str,
     /// The objects that are known to contain nothing that must be erased.
     clean: BTreeSet<String>,
@@ -40,54 +43,69 @@ struct KeyErasure<'a> {
     rewritten: usize,
 }
 
+/// Opens the archives that may have a name: first its own, and for a confined place also the common
+/// archive, which has what the place saved before its confinement.
+pub(crate) fn open_archives(config: &Config, name: &str) -> Result<Vec<Arc<ArchiveStore>>, String> {
+    let place = confined_place(config, name);
+    let mut stores = vec![ArchiveStore::open(config, place)?];
+    if place.is_some() && config.archive().is_some() {
+        stores.push(ArchiveStore::open(config, None).map_err(|why| of_common_archive(&why))?);
+    }
+    Ok(stores)
+}
+
+fn of_common_archive(why: &dyn Display) -> String {
+    format!(
+        "{why}\nThe common archive may have this place from before its confinement, so the command needs that archive too. Nothing was erased."
+    )
+}
+
+/// Erases a key from the `stores` that [`open_archives`] has returned.
 pub(crate) async fn erase(
-    store: &Arc<ArchiveStore>,
+    config: &Config,
+    stores: &[Arc<ArchiveStore>],
     holders: Option<&Holders>,
     arguments: &EraseArguments,
     printer: &mut Printer<'_>,
 ) -> Result<(), ArchiveError> {
-    let (catalogs, key) = (Catalog::load_all(store, WallTime(0)).await?, &arguments.key);
-    let names = catalogs.iter().flat_map(|it| &it.coverage.names);
-    let kinds: BTreeMap<_, _> = names.map(|(name, it)| (name.clone(), it.0)).collect();
-    let name = only(
-        &arguments.name,
-        &kinds.keys().cloned().collect(),
-        "the archive",
-    )?;
-    if kinds[&name] == NameKind::Singleton {
-        return Err(
-            format!("{name} is a singleton, and only keys and children can be erased").into(),
-        );
+    let (own, key) = (&stores[0], &arguments.key);
+    let mut archives = vec![(own, Catalog::load_all(own, WallTime(0)).await?)];
+    if let Some(common) = stores.get(1) {
+        let catalogs = Catalog::load_all(common, WallTime(0)).await;
+        archives.push((common, catalogs.map_err(|why| of_common_archive(&why))?));
     }
-    let part = Part {
-        shard: kinds[&name].shard_of(key),
-        name,
+    let part = part_of(arguments, archives.iter().flat_map(|it| &it.1))?;
+    if confined_place(config, &part.name) != own.place.as_ref() {
+        let name = &part.name;
+        return Err(format!("{name} is confined; write that name with its place").into());
+    }
+    // An archive that has never had the place must not get even the signature of one of its keys.
+    archives.retain(|(store, catalogs)| {
+        let has_name = |it: &Catalog| it.coverage.names.contains_key(&part.name);
+        Arc::ptr_eq(store, own) || catalogs.iter().any(has_name)
+    });
+    let present = match holders {
+        Some(holders) => Some(check_forgotten(holders, &part, key).await?),
+        None => None,
     };
-    let mut tick = catalogs
-        .iter()
-        .filter_map(|it| it.coverage.followed().last())
-        .max()
-        .unwrap_or(0);
-    if let Some(holders) = holders {
-        tick = tick.max(check_forgotten(holders, &part, key).await?);
+    let (mut count, mut has_versions) = (0, false);
+    for (store, catalogs) in &archives {
+        let mut erasure = KeyErasure {
+            store,
+            part: &part,
+            key,
+            clean: BTreeSet::new(),
+            rewritten: 0,
+        };
+        has_versions |= erasure
+            .run(catalogs, present, printer)
+            .await
+            .map_err(|why| {
+                format!("{why}\nSome objects may still have the key. Run this command again.")
+            })?;
+        count += erasure.rewritten;
     }
-    let has_versions = Erasures::add(store, &part.name, key, tick).await?;
-    if let Some(catalog) = catalogs.last().filter(|_| holders.is_some()) {
-        until_written(store, &catalog.history, tick).await?;
-    }
-    let mut erasure = KeyErasure {
-        store,
-        part,
-        key,
-        clean: BTreeSet::new(),
-        rewritten: 0,
-    };
-    for catalog in &catalogs {
-        erasure.clean_history(catalog, printer).await.map_err(|why| {
-            format!("{why}\nNo command reads the key any more, but some objects may still have it. Run this command again.")
-        })?;
-    }
-    let (name, count) = (&erasure.part.name, erasure.rewritten);
+    let name = &part.name;
     if count == 0 {
         printer.line(format_args!(
             "warning: the archive has nothing of the key {key:?} of {name}; unless you have erased it before, check its spelling and its place"
@@ -97,13 +115,33 @@ pub(crate) async fn erase(
             "the key {key:?} of {name} is erased; {count} objects had it"
         ));
     }
-    if store.place.is_some() {
-        printer.line("If this place has run before it was confined, its earlier archive keeps the key until `keep` has passed.");
-    }
     if has_versions {
         printer.line("warning: the bucket keeps versions, so the replaced and the deleted objects still have the key; delete their older versions, or let a rule of the bucket do that");
     }
     Ok(())
+}
+
+/// Returns the shard of the key.
+fn part_of<'a>(
+    arguments: &EraseArguments,
+    catalogs: impl Iterator<Item = &'a Catalog>,
+) -> Result<Part, String> {
+    let names = catalogs.flat_map(|it| &it.coverage.names);
+    let kinds: BTreeMap<_, _> = names.map(|(name, it)| (name.clone(), it.0)).collect();
+    let name = only(
+        &arguments.name,
+        &kinds.keys().cloned().collect(),
+        "the archive",
+    )?;
+    if kinds[&name] == NameKind::Singleton {
+        return Err(format!(
+            "{name} is a singleton, and only keys and children can be erased"
+        ));
+    }
+    Ok(Part {
+        shard: kinds[&name].shard_of(&arguments.key),
+        name,
+    })
 }
 
 /// Fails if the cluster still has data of the key, because the next base would archive it again.
@@ -171,6 +209,28 @@ async fn until_written(
 }
 
 impl KeyErasure<'_> {
+    /// Hides the key, and then removes it from all histories. `present` is the cluster's tick, if
+    /// the cluster runs. Returns whether the store keeps versions of its objects.
+    async fn run(
+        &mut self,
+        catalogs: &[Catalog],
+        present: Option<Tick>,
+        printer: &mut Printer<'_>,
+    ) -> Result<bool, ArchiveError> {
+        let ends = catalogs
+            .iter()
+            .filter_map(|it| it.coverage.followed().last());
+        let tick = ends.chain(present).max().unwrap_or(0);
+        let has_versions = Erasures::add(self.store, &self.part.name, self.key, tick).await?;
+        if let Some(catalog) = catalogs.last().filter(|_| present.is_some()) {
+            until_written(self.store, &catalog.history, tick).await?;
+        }
+        for catalog in catalogs {
+            self.clean_history(catalog, printer).await?;
+        }
+        Ok(has_versions)
+    }
+
     /// Rewrites the objects of a history that contain the key. Repeats until a fresh listing shows
     /// none, because a concurrent merge may have copied the key into a new object.
     async fn clean_history(
@@ -178,11 +238,7 @@ impl KeyErasure<'_> {
         catalog: &Catalog,
         printer: &mut Printer<'_>,
     ) -> Result<(), ArchiveError> {
-        let others = catalog
-            .coverage
-            .bases
-            .iter()
-            .filter(|it| *it.0 != self.part);
+        let others = catalog.coverage.bases.iter().filter(|it| it.0 != self.part);
         self.clean
             .extend(others.flat_map(|it| it.1).map(|it| catalog.base_name(*it)));
         let mut attempts = 1;
@@ -210,7 +266,7 @@ impl KeyErasure<'_> {
     ) -> Result<usize, ArchiveError> {
         let (erasures, range) = (
             Erasures::load(self.store).await?,
-            ItemRange::of_actor(&self.part, self.key),
+            ItemRange::of_actor(self.part, self.key),
         );
         let (all, mut shown, mut unclean) = (objects.len(), Instant::now(), Vec::new());
         let mut searches = Vec::new();

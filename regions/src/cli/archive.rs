@@ -57,15 +57,17 @@ pub(super) async fn outcome(
         }
         ArchiveCommand::Extract(arguments) => extract::extract(&config, &arguments, printer).await,
         ArchiveCommand::Erase(arguments) => {
-            let store = open(confined_place(&config, &arguments.name), printer)?;
-            match holders(config, false, printer).await {
+            let stores = erase::open_archives(&config, &arguments.name);
+            let stores = stores.map_err(|why| printer.fail(why))?;
+            match holders(config.clone(), false, printer).await {
                 Ok(holders) => {
-                    let erased = erase::erase(&store, Some(&holders), &arguments, printer).await;
+                    let erased =
+                        erase::erase(&config, &stores, Some(&holders), &arguments, printer).await;
                     holders.end(BTreeSet::new()).await;
                     erased
                 }
                 Err(Exit::NoCluster) if arguments.without_cluster => {
-                    erase::erase(&store, None, &arguments, printer).await
+                    erase::erase(&config, &stores, None, &arguments, printer).await
                 }
                 Err(exit) => {
                     printer

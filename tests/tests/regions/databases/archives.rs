@@ -208,6 +208,64 @@ fn the_places_of_two_countries_are_restored_together_and_stay_confined() {
     });
 }
 
+/// Gives the place `eu` its database and its archive.
+async fn confine(cluster: &TestCluster, archives: &Archives) -> Outcome {
+    let lines = format!(
+        "singletons.patients.databases = {{ eu = ['eu'], us = ['regions'] }}
+         archives.eu = {{ url = '{TESTS}', key_file = '{}' }}",
+        archives.keys.path().join("eu").display()
+    );
+    edit_files(cluster, "singletons.patients.databases", &lines)?;
+    restart_all(cluster).await?;
+    quorate(cluster.node("eu-a", 0), "move-records patients@eu --to eu").await?;
+    Ok(())
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn an_erasure_covers_the_archive_from_before_the_confinement() {
+    simulate(async || {
+        let mut archives = Archives::new(false)?;
+        let configure = |it| archives.add_to(placed(it, "patients"));
+        let cluster =
+            TestCluster::start_with(&REGIONS, configure, Gate::default().program()).await?;
+        cluster.settle().await?;
+        let [eu, us] = ["eu-a", "us"].map(|it| cluster.node(it, 0));
+        let old_file = us.config_file().with_file_name("old.toml");
+        std::fs::copy(us.config_file(), &old_file)?;
+        let visits = async |word| {
+            Books::new(Some("eu"), word, 4).fill(us, 1).await?;
+            sleep(20 * SECOND).await;
+            Outcome::Ok(())
+        };
+        archives.during(&cluster, visits("early")).await?;
+        confine(&cluster, &archives).await?;
+        archives.has_place = true;
+        archives.during(&cluster, visits("late")).await?;
+        let is_in = async |file, key| {
+            let states = format!("archive states patients@eu key-early-{key}");
+            let (Ok(printed) | Err(printed)) = quorate_with(file, &states).await;
+            printed.contains("state-early")
+        };
+        assert!(is_in(&old_file, 0).await && is_in(eu.config_file(), 0).await);
+
+        quorate(eu, "forget patients@eu key-early-0 --yes").await?;
+        let erase = "archive erase patients@eu key-early-0";
+        let (key, away) = (
+            archives.keys.path().join("all"),
+            archives.keys.path().join("away"),
+        );
+        std::fs::rename(&key, &away)?;
+        assert_refused(eu, erase, "from before its confinement").await;
+        std::fs::rename(&away, &key)?;
+        quorate(eu, erase).await?;
+        for file in [&old_file, eu.config_file()] {
+            assert!(!is_in(file, 0).await && is_in(file, 1).await);
+        }
+        Ok(())
+    });
+}
+
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
 fn the_common_archive_gets_nothing_of_a_place_from_its_confinement_on() {
@@ -232,14 +290,7 @@ fn the_common_archive_gets_nothing_of_a_place_from_its_confinement_on() {
             quorate(us, &format!("export ${name}")).await
         };
 
-        let lines = format!(
-            "singletons.patients.databases = {{ eu = ['eu'], us = ['regions'] }}
-             archives.eu = {{ url = '{TESTS}', key_file = '{}' }}",
-            archives.keys.path().join("eu").display()
-        );
-        edit_files(&cluster, "singletons.patients.databases", &lines)?;
-        restart_all(&cluster).await?;
-        quorate(eu, "move-records patients@eu --to eu").await?;
+        confine(&cluster, &archives).await?;
         let refusal = async {
             visits("late").await?;
             Outcome::Ok(status_with(us, "start the command with the present file").await)
