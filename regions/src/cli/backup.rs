@@ -99,7 +99,7 @@ async fn outcome(
         }
         BackupCommand::Restore(arguments) => {
             let config = loaded(config, printer)?;
-            let holders = holders(config, arguments.reads_abroad(), printer).await?;
+            let holders = holders(config, arguments.read_abroad, printer).await?;
             let restored = match arguments.moment.at {
                 Some(_) => restore_moment(&holders, arguments, printer).await,
                 None => restore::restore(&holders, arguments, printer).await,
@@ -134,7 +134,7 @@ async fn restore_moment(
     printer: &mut Printer<'_>,
 ) -> Result<(), String> {
     let (moment, selection) = (&arguments.moment, &arguments.selection);
-    if !arguments.reads_abroad() {
+    if !arguments.read_abroad {
         check_is_within(&holders.config, |it| selection.takes(it), "--read-abroad")
             .map_err(restore::unchanged)?;
     }

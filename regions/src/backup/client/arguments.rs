@@ -107,10 +107,10 @@ pub(crate) struct RestoreArguments {
     /// Also restore values that the program of the nodes cannot read
     #[arg(long)]
     pub(super) force: bool,
-    /// Read confined places outside of their regions, but restore each only within them
+    /// Let this command read confined places outside of their regions, as --at and --undo do
     #[arg(long)]
-    read_abroad: bool,
-    /// Let the data of confined places leave their regions, also into a place that is not confined
+    pub(crate) read_abroad: bool,
+    /// Restore a confined place into one that may rest in further regions
     #[arg(long)]
     pub(super) leave_confinement: bool,
     /// Check everything, count what would be replaced and deleted, and write nothing
@@ -128,13 +128,6 @@ pub(crate) struct RestoreArguments {
 pub(super) enum PendingWork {
     Run,
     Drop,
-}
-
-impl RestoreArguments {
-    /// Returns whether the command may read a confined place outside of its regions (J5).
-    pub(crate) fn reads_abroad(&self) -> bool {
-        self.read_abroad || self.leave_confinement
-    }
 }
 
 fn pair(text: &str) -> Result<(String, String), &'static str> {

@@ -224,6 +224,34 @@ fn the_search_finds_each_planted_word_of_a_place_that_is_not_confined() {
 
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
+fn a_restore_has_one_option_to_read_abroad_and_another_to_end_a_confinement_which_it_names() {
+    simulate(async || {
+        let configure = |it| confined(it, "patients");
+        let cluster =
+            TestCluster::start_with(&REGIONS, configure, Gate::default().program()).await?;
+        let [eu, us] = ["eu-a", "us"].map(|it| cluster.node(it, 0));
+        Books::new(Some("eu"), WORD, 4).fill(us, 1).await?;
+        quorate(eu, "backup --place eu $eu").await?;
+        let restore = "restore $eu --name patients --unsent drop --leave-confinement";
+        let ends = "ends the confinement of global/patients@eu to eu-a and eu-b";
+
+        // The undo file would take the place to the machine of the command.
+        let in_place = format!("{restore} --replace --undo $undo");
+        assert_refused(us, &in_place, "--read-abroad").await;
+        let printed = quorate(us, &format!("{in_place} --read-abroad")).await?;
+        assert!(!printed.contains("confinement"), "{printed}");
+
+        for option in [" --dry-run", ""] {
+            let moved = format!("{restore} --rename patients@eu=patients@us{option}");
+            let printed = quorate(eu, &moved).await?;
+            assert!(printed.contains(ends), "{printed}");
+        }
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_confined_place_leaves_its_regions_only_by_the_option() {
     simulate(async || {
         let configure = |it| confined(it, "patients");

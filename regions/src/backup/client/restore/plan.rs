@@ -132,7 +132,7 @@ impl RestorePlan {
             receivers,
         };
         plan.check_nodes(&survey)?;
-        plan.check_confinement(&holders.config)?;
+        let ended_confinements = plan.check_confinement(&holders.config)?;
         plan.check_places(&holders.config, &served, &namesakes)?;
         plan.check_epochs(printer)?;
         plan.check_pending_work(&survey)?;
@@ -140,6 +140,9 @@ impl RestorePlan {
         if !plan.arguments.force {
             let check = TypeCheck::new(holders, &survey);
             check.run(file, &plan, printer).await?;
+        }
+        for warning in ended_confinements {
+            printer.line(warning);
         }
         plan.warn_of_messages(&survey, printer);
         if plan.header.cluster != cluster {
@@ -213,30 +216,31 @@ impl RestorePlan {
     }
 
     /// Refuses to restore a confined place under a name whose data may be stored in regions that
-    /// the original confinement did not allow (J2).
-    fn check_confinement(&self, config: &Config) -> Result<(), String> {
-        for (source, target) in self
-            .targets
-            .iter()
-            .filter(|_| !self.arguments.leave_confinement)
-        {
-            let new = config
-                .confined()
-                .get(target)
-                .map(|it| it.confinement.clone())
-                .unwrap_or_default();
-            if let Some(old) = self
+    /// the original confinement did not allow (J2). With `--leave-confinement`, returns a warning
+    /// for each such place.
+    fn check_confinement(&self, config: &Config) -> Result<Vec<String>, String> {
+        let mut warnings = Vec::new();
+        for (source, target) in &self.targets {
+            let new = config.confined().get(target);
+            let new = new.map(|it| it.confinement.clone()).unwrap_or_default();
+            let Some(old) = self
                 .header
                 .confined
                 .get(source)
                 .filter(|it| !it.covers(&new))
-            {
+            else {
+                continue;
+            };
+            if !self.arguments.leave_confinement {
                 return Err(format!(
                     "{source} is confined to {old} in the backup, and {target} is for {new} here; correct the configuration, or allow that with --leave-confinement"
                 ));
             }
+            warnings.push(format!(
+                "warning: this restore ends the confinement of {source} to {old}, because {target} is for {new} here"
+            ));
         }
-        Ok(())
+        Ok(warnings)
     }
 
     /// Refuses `--all` if the restore leaves out a whole confined place (whose data must stay in
