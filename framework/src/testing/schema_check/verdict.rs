@@ -248,6 +248,11 @@ impl Verdict {
                 "all data that is stored under it is hidden",
                 "in its `Name::new(..)`, and as the same kind of actor",
             ),
+            "table" => (
+                "its entries are hidden",
+                "with this name in its `Table::new(..)`, or give a renamed actor its old name by \
+                 `#[actor(name = \"..\")]`",
+            ),
             "effect" => (
                 "its saved effects are stuck",
                 "with its function, until `quorate messages` lists none of them",

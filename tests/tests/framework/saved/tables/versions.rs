@@ -98,3 +98,14 @@ fn the_schema_check_names_a_table_whose_values_cannot_be_read() {
         "{error}"
     );
 }
+
+#[test]
+fn the_schema_check_refuses_a_renamed_table() {
+    let check = |name| SchemaCheck::new().table::<Scripted>(Table::<u64, String>::new(name));
+    let file = check("lines").compare("").updated;
+    let error = check("texts").compare(&file).errors.concat();
+    assert!(
+        error.contains("Scripted.lines") && error.contains("Table::new"),
+        "{error}"
+    );
+}
