@@ -12,7 +12,7 @@ use super::entries::{ActorEntries, PAGE_ROWS_MAX, Spaces, Tail};
 use super::outbox::saved_at;
 use super::record::{KeyReceipt, ReplyFacts};
 use super::tables::StoredTable;
-use super::{Mark, RowRange, RowStore, SaveError, StoredState, UnsentMessage};
+use super::{GaveUp, Mark, RowRange, RowStore, SaveError, StoredState, UnsentMessage};
 
 /// The entries of a record, for display. If the actor is running, the rows in the store may be
 /// newer than the record.
@@ -42,6 +42,8 @@ pub struct UnsentFacts {
     pub method: String,
     /// The arguments with their schema.
     pub arguments: StoredState,
+    /// The end of an effect that was given up, and stays because no method takes its answer.
+    pub gave_up: Option<GaveUp>,
 }
 
 #[allow(clippy::missing_errors_doc)]
@@ -140,7 +142,9 @@ impl SavedEntries {
 impl UnsentFacts {
     pub(super) fn of(unsent: UnsentMessage) -> Self {
         let (number, (name, key)) = (unsent.mark.number, unsent.to.parts());
+        let effect = unsent.effect.as_ref().filter(|it| it.then.is_empty());
         Self {
+            gave_up: effect.and_then(|it| GaveUp::of_answer(it.answer.as_ref()?)),
             number,
             saved_at: time_of(saved_at(number)),
             receiver: (name.to_owned(), key.to_owned()),

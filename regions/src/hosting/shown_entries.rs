@@ -199,9 +199,9 @@ impl ShownTable {
     }
 }
 
-/// Returns an error unless the unsent message `number` exists and is the oldest for its receiver.
-/// Dropping a message stops the actor, so this check comes first: a mistyped number then stops
-/// nothing.
+/// Returns an error unless the unsent message `number` exists and is the oldest for its receiver,
+/// or is an effect that was given up. Dropping a message stops the actor, so this check comes
+/// first: a mistyped number then stops nothing.
 pub(crate) async fn check_droppable(
     state: Option<&StoredState>,
     rows: Option<Arc<dyn RowStore>>,
@@ -212,7 +212,10 @@ pub(crate) async fn check_droppable(
         .ok_or(NOT_WAITING)?;
     let mut oldest = BTreeMap::new();
     for message in saved.unsent().await.map_err(|it| it.to_string())? {
-        let first = *oldest.entry(message.receiver).or_insert(message.number);
+        let first = match message.gave_up {
+            Some(_) => message.number,
+            None => *oldest.entry(message.receiver).or_insert(message.number),
+        };
         if first == number {
             return Ok(());
         }

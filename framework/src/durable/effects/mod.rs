@@ -13,7 +13,7 @@
 //! metrics    the metrics of one kind of effect
 //! ```
 //! The [outbox](crate::storage) keeps the effects, and decides when one is tried again. The rules
-//! F1 to F14 are in `docs/internals/effects.md`.
+//! F1 to F15 are in `docs/internals/effects.md`.
 
 mod attempt;
 mod fair_queue;

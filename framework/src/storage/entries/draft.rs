@@ -201,6 +201,11 @@ impl<'a> Draft<'a> {
             outbox.save_answers(|it, answer| {
                 (self.next).take_answer(it, answer, (self.now, serving), room)
             });
+            if outbox.has_unsaved_given_up() {
+                for (key, value) in outbox.save_given_up(self.room_for_answers()) {
+                    self.set(space, key, Some(value));
+                }
+            }
             for (key, value) in outbox.take_unsaved(self.next.number) {
                 self.set(space, key, value);
             }

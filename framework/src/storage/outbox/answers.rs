@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::queue::Outbox;
 use super::unsent::UnsentMessage;
 use crate::storage::StoredState;
 
 /// The most bytes that an entry takes in a record beside its value.
-const ENTRY_BYTES: usize = 64;
+pub(super) const ENTRY_BYTES: usize = 64;
 
 /// The ended effects of one outbox, oldest first. They still count towards the outbox's size limit.
 #[derive(Default)]
@@ -84,5 +85,17 @@ impl Answers {
 
     pub(super) fn len(&self) -> usize {
         self.waiting.len()
+    }
+}
+
+impl Outbox {
+    /// See [`Answers::keep`].
+    pub(crate) fn keep_answers(&mut self, room: usize) -> Vec<(Bytes, Bytes)> {
+        self.answers.keep(room)
+    }
+
+    /// Returns the number of ended effects whose answers are saved nowhere.
+    pub(crate) fn unsaved_answers(&self) -> usize {
+        self.answers.unkept()
     }
 }

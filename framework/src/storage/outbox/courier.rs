@@ -181,6 +181,10 @@ impl Courier {
                 (self.receivers.pauses().first_attempts).note(batch, AttemptStage::Made);
                 let mut outbox = shared.lock();
                 outbox.handle_result(origin.elapsed(), batch, result, random_share());
+                // No operator could see or drop an effect that such a store keeps (F15).
+                if outbox.given_up.needs_write && !store.note_undelivered(outbox.problem()) {
+                    outbox.drop_given_up(origin.elapsed(), &|_| true);
+                }
                 shared.note_progress();
                 if outbox.problem().is_some() || !outbox.has_suspects() {
                     report(outbox.problem());

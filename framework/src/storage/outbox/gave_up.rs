@@ -3,8 +3,8 @@
 use std::fmt;
 
 use super::unsent::UnsentMessage;
-use crate::message::Message;
 use crate::message::schema::Schema;
+use crate::message::{Message, Storable};
 use crate::storage::{StoredState, archive_of};
 
 /// The longest reason. The answer is saved with its actor.
@@ -72,15 +72,24 @@ impl GaveUp {
         StoredState::with_schema(ARGUMENTS.own(), &archive)
     }
 
+    /// Reads the result of [`into_answer`](Self::into_answer). Returns `None` for the answer of an
+    /// effect that has succeeded.
+    pub(in crate::storage) fn of_answer(answer: &StoredState) -> Option<Self> {
+        let data = (answer.data()).filter(|it| it.has_shape_of(&ARGUMENTS.own().layout))?;
+        Result::<u8, Self>::decode_stored(&data.body()).ok()?.err()
+    }
+
     pub(in crate::storage) fn answer_for_dropped(unsent: &UnsentMessage) -> Option<StoredState> {
         Self::answer_for(unsent, "an operator has dropped it", true)
     }
 
+    /// Returns the answer of an effect that is ended on purpose, if a method takes that answer.
     pub(super) fn answer_for(
         unsent: &UnsentMessage,
         reason: &str,
         may_have_happened: bool,
     ) -> Option<StoredState> {
+        unsent.answer_method()?;
         let key = &unsent.effect.as_ref()?.key;
         Some(Self::new(key, reason, may_have_happened).into_answer())
     }

@@ -15,6 +15,7 @@
 //! items            the items that effects have reported                               (pure)
 //! cancel           ends the effects that their actor cancels                          (pure)
 //! gave_up          the answer of an effect that has ended without success
+//! given_up         keeps such effects for the operator, if no method takes the answer (pure)
 //! index_change     keeps the outbox open until the indexes show the state             (pure)
 //! room             decides whether an outbox takes a further message                  (pure)
 //! waiting          how much work waits, and for how long, for the operator            (pure)
@@ -28,7 +29,7 @@
 //! ```
 //! The rules D1 to D12 are in `docs/internals/durable-sends.md`. The receiver decides in
 //! [`receipts`](super::receipts), and `durable/once/` carries the attempts. The rules F1 to
-//! F14 are in `docs/internals/effects.md`, and `durable/effects/` runs the functions.
+//! F15 are in `docs/internals/effects.md`, and `durable/effects/` runs the functions.
 
 mod answers;
 mod attempt;
@@ -36,6 +37,7 @@ mod cancel;
 mod courier;
 mod first_attempts;
 mod gave_up;
+mod given_up;
 mod index_change;
 mod items;
 mod lane;

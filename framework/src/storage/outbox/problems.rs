@@ -16,13 +16,18 @@ impl Outbox {
         }
     }
 
-    /// Describes one of the messages that do not arrive.
+    /// Describes a message that does not arrive, or else an effect that was given up.
     pub(super) fn problem(&self) -> Option<&str> {
+        self.lane_problem().or(self.given_up.problem())
+    }
+
+    /// Describes one of the messages that do not arrive.
+    pub(super) fn lane_problem(&self) -> Option<&str> {
         self.problems.values().next().map(String::as_str)
     }
 
     pub(super) fn has_no_problem(&self) -> bool {
-        self.problems.is_empty() && !self.has_suspects()
+        self.problem().is_none() && !self.has_suspects()
     }
 
     /// Returns whether a problem from before the load may still exist.

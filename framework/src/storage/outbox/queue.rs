@@ -22,12 +22,12 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::answers::Answers;
+use super::given_up::GivenUpEffects;
 use super::index_change::IndexChange;
 use super::items::{ItemBatch, SavedItems};
 use super::lane::{BatchFailure, BatchResult, Lane, PAUSE_MAX, SendBatch};
 use super::room::OutboxRoom;
 use super::unsent::{Mark, UnsentMessage};
-use super::waiting::WaitingWork;
 use crate::header::ref_name::RefName;
 use crate::mutations::ActorMutation;
 use crate::storage::{SaveError, StoredState};
@@ -63,7 +63,8 @@ pub(crate) struct Outbox {
     /// Whether the loaded record had an overdue message, which an earlier incarnation left unsent.
     pub(crate) was_behind: bool,
     batches_under_way: usize,
-    answers: Answers,
+    pub(super) answers: Answers,
+    pub(super) given_up: GivenUpEffects,
     pub(super) index: IndexChange,
     room: OutboxRoom,
     pub(crate) items: SavedItems,
@@ -94,7 +95,7 @@ impl Outbox {
     ) -> Result<(), SaveError> {
         if !self.room.takes(&unsent, drains) {
             let cause = self
-                .problem()
+                .lane_problem()
                 .unwrap_or("it sends faster than its receivers save");
             // The cause may quote the receiver's own "too many unsent messages" error. It is cut
             // off there, or the text would grow with each attempt.
@@ -121,7 +122,10 @@ impl Outbox {
         let (to, unsent) = (unsent.to.clone(), self.counted(unsent));
         if let Some(answer) = answer {
             self.items.close(&unsent);
-            return self.answers.push_kept(unsent, answer);
+            if unsent.answer_method().is_some() || !self.given_up.add(&unsent, &answer, true) {
+                self.answers.push_kept(unsent, answer);
+            }
+            return;
         }
         let lane = self.lanes.entry(to.clone()).or_default();
         if lane.waiting.is_empty() {
@@ -261,13 +265,15 @@ impl Outbox {
     }
 
     /// Ends the waiting messages that are `chosen`, and returns their count. No courier may run.
-    /// `answer` returns the answer of an effect.
+    /// `answer` returns the answer of an effect. An effect that was given up before leaves only if
+    /// it is chosen without an answer, as by an operator.
     pub(crate) fn end_all(
         &mut self,
         chosen: &dyn Fn(&UnsentMessage) -> bool,
         answer: &dyn Fn(&UnsentMessage) -> Option<StoredState>,
     ) -> usize {
-        let mut count = 0;
+        let mut count =
+            self.drop_given_up(Duration::ZERO, &|it| chosen(it) && answer(it).is_none());
         for to in self.lanes.keys().cloned().collect::<Vec<_>>() {
             // Chosen messages at the front of a lane count as delivered. The receiver may already
             // have handled them, and then has a mark that needs a release.
@@ -286,10 +292,12 @@ impl Outbox {
         count
     }
 
-    /// Returns the time of the next batch, if the courier has nothing to do until then.
-    pub(super) fn idle_until(&self) -> Option<Duration> {
+    /// Returns the time of the next batch, if the courier has nothing to do until then. A courier
+    /// that only keeps effects which were given up pauses for as long as a failing lane.
+    pub(super) fn idle_until(&self, now: Duration) -> Option<Duration> {
         let is_idle = self.batches_under_way == 0 && !self.index.is_pending();
         self.next_deadline()
+            .or((!self.given_up.is_empty()).then_some(now + PAUSE_MAX))
             .filter(|_| is_idle && self.write_at().is_none())
     }
 
@@ -304,14 +312,6 @@ impl Outbox {
             self.lanes.values_mut().for_each(Lane::note_earlier_failure);
         }
         self.retry();
-    }
-
-    /// Returns the work that waits (F11). `now` is the same moment twice: by the outbox's clock,
-    /// and by the store's clock.
-    pub(super) fn waiting(&self, now: (Duration, u64)) -> Vec<WaitingWork> {
-        let lanes = self.lanes.values().map(|it| &it.waiting);
-        let index = self.index.pending_since();
-        WaitingWork::of(lanes, self.answers.oldest(), index, now)
     }
 
     /// Ends the pauses of all lanes.
@@ -338,7 +338,7 @@ impl Outbox {
 
     /// Returns the time at which the progress needs a write of its own.
     pub(crate) fn write_at(&self) -> Option<Duration> {
-        if self.answers.need_write() {
+        if self.answers.need_write() || self.given_up.needs_write {
             return Some(Duration::ZERO);
         }
         let delay = if self.is_unattended {
@@ -363,16 +363,6 @@ impl Outbox {
         {
             self.remove(Duration::ZERO, &answered);
         }
-    }
-
-    /// See [`Answers::keep`].
-    pub(crate) fn keep_answers(&mut self, room: usize) -> Vec<(Bytes, Bytes)> {
-        self.answers.keep(room)
-    }
-
-    /// Returns the number of ended effects whose answers are saved nowhere.
-    pub(crate) fn unsaved_answers(&self) -> usize {
-        self.answers.unkept()
     }
 
     /// Returns whether some message or effect has ended, and its end is not in any save yet.
@@ -416,7 +406,7 @@ impl Outbox {
         self.note_unsaved(now, delivered.flag_key(), Some(delivered));
     }
 
-    /// Removes a message that needs no release, unless it has an answer to save first.
+    /// Removes a message that needs no release, unless it has an answer to save (F3, F15).
     pub(super) fn end(
         &mut self,
         now: Duration,
@@ -424,13 +414,14 @@ impl Outbox {
         unsent: Arc<UnsentMessage>,
     ) {
         self.items.close(&unsent);
-        match answer.filter(|_| unsent.answer_method().is_some()) {
-            Some(answer) => self.answers.push(now, unsent, answer.clone()),
-            None => self.remove(now, &unsent),
+        if let Some(answer) = answer.filter(|_| unsent.answer_method().is_some()) {
+            self.answers.push(now, unsent, answer.clone());
+        } else if !answer.is_some_and(|it| self.given_up.add(&unsent, it, false)) {
+            self.remove(now, &unsent);
         }
     }
 
-    fn remove(&mut self, now: Duration, unsent: &UnsentMessage) {
+    pub(super) fn remove(&mut self, now: Duration, unsent: &UnsentMessage) {
         self.room.remove(unsent);
         for key in self.items.remove(unsent).chain([unsent.key()]) {
             self.note_unsaved(now, key, None);
@@ -440,7 +431,12 @@ impl Outbox {
         }
     }
 
-    fn note_unsaved(&mut self, now: Duration, key: Bytes, flagged: Option<Arc<UnsentMessage>>) {
+    pub(super) fn note_unsaved(
+        &mut self,
+        now: Duration,
+        key: Bytes,
+        flagged: Option<Arc<UnsentMessage>>,
+    ) {
         if self.unsaved.is_empty() {
             self.unsaved_since = now;
         }

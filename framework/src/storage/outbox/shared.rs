@@ -186,7 +186,7 @@ impl SharedOutbox {
     /// Returns the courier's present activity, and the pause to pass on if the courier ends now.
     pub(crate) fn activity(&self, courier: &Courier) -> (CourierActivity, CourierPause) {
         let (outbox, now) = (self.lock(), self.origin.elapsed());
-        let until = outbox.idle_until().filter(|it| *it >= now + LONG_PAUSE);
+        let until = outbox.idle_until(now).filter(|it| *it >= now + LONG_PAUSE);
         let pause = CourierPause {
             until: self.origin + until.unwrap_or(now),
             life: outbox.life().unwrap_or_default(),

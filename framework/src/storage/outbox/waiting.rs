@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::queue::Outbox;
 use super::unsent::{UnsentMessage, saved_at};
 use crate::storage::millis;
 
@@ -77,5 +78,15 @@ impl WaitingWork {
         });
         let index = index_since.map(|it| work(WaitingKind::IndexChange, 1, time(it), ""));
         saved.chain(answers).chain(index).collect()
+    }
+}
+
+impl Outbox {
+    /// Returns the work that waits (F11). `now` is the same moment twice: by the outbox's clock,
+    /// and by the store's clock.
+    pub(super) fn waiting(&self, now: (Duration, u64)) -> Vec<WaitingWork> {
+        let lanes = self.lanes.values().map(|it| &it.waiting);
+        let index = self.index.pending_since();
+        WaitingWork::of(lanes, self.answers.oldest(), index, now)
     }
 }

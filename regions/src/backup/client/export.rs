@@ -156,13 +156,15 @@ fn reply_fields(reply: &ReplyFacts) -> String {
 }
 
 pub(crate) fn message_fields(message: UnsentFacts) -> String {
+    let gave_up = (message.gave_up).map(|it| format!(r#","gave_up":{}"#, json!(it.to_string())));
     format!(
-        r#""unsent":"{}","receiver":{},"receiver_key":{},"method":{},{}"#,
+        r#""unsent":"{}","receiver":{},"receiver_key":{},"method":{},{}{}"#,
         message.number,
         json!(message.receiver.0),
         json!(message.receiver.1),
         json!(message.method),
         field("arguments", Some(message.arguments)),
+        gave_up.unwrap_or_default(),
     )
 }
 

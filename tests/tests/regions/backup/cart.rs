@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate::durable::{ReadError, Table};
+use quorate::durable::{Effect, ReadError, Table};
 use quorate_regions::prelude::*;
 use tests::three_regions::until;
 
@@ -10,6 +10,7 @@ pub(super) static TILL: Name<Cart> = Name::new("till");
 pub(super) static CARTS: Name<Cart> = Name::new("carts");
 pub(super) static JOBS: Name<ClusterSupervisor<Cart, u32>> = Name::new("jobs");
 static LINES: Table<u32, String> = Table::new("lines");
+pub(super) static SHIP: Effect<u32> = Effect::new("ship").in_order();
 
 pub(super) const HOUR: Duration = Duration::from_hours(1);
 /// A cart with this item cannot start.
@@ -71,6 +72,11 @@ impl Cart {
 
     pub async fn give(&mut self, to: ActorRef<Cart>, item: u32, cx: &mut Context<Self>) {
         cx.send(to.add(item)).await.unwrap();
+    }
+
+    /// Runs an effect whose answer no method takes.
+    pub async fn ship(&mut self, item: u32, cx: &mut Context<Self>) {
+        cx.run(SHIP.with(item)).await.unwrap();
     }
 
     /// Adds an item here, and after a delay to another cart too.

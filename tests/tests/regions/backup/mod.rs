@@ -7,6 +7,7 @@ mod archive;
 mod cart;
 mod files;
 mod fuzz;
+mod given_up;
 mod hold;
 mod large;
 mod lost_cluster;
