@@ -57,9 +57,15 @@ impl NodeBackups {
         let data = self.held(part)?;
         let journal = data.state.journal.as_ref().ok_or_else(no_journal)?;
         let tick = || {
-            let tick = journal
-                .whole_tick()
-                .filter(|_| !data.state.hold.actors.is_held());
+            let is_held = data.state.hold.actors.is_held();
+            // An archive waits for the end of a restore. A backup fails, because an interrupted
+            // restore ends only by a command.
+            if is_held && matches!(used, BaseUse::Backup { .. }) {
+                return Err(BackupError::Refused(
+                    "an unfinished restore holds it, so its actors may be of two moments; finish that restore, or use `quorate restore --abandon`".to_owned(),
+                ));
+            }
+            let tick = journal.whole_tick().filter(|_| !is_held);
             tick.ok_or_else(|| BackupError::Transient("a restore is changing it".to_owned()))
         };
         let deadline = Instant::now() + PAGE_TIME;

@@ -6,7 +6,7 @@ use quorate::host::ActorMutation;
 use quorate::testing::Simulation;
 use quorate_protocol::mutations::Mutation;
 use tests::simulate;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::cart::{add, all_kinds, items, only_carts, till_and_carts, until_items};
 use super::world::World;
@@ -108,8 +108,9 @@ async fn exact_backup_during_a_restore() {
     let printed = world.run("backup b.jsonl --pause-limit 2s").await;
     let refusal = printed.expect_err("a half restored cluster has passed for one moment");
     assert!(refusal.contains("restore holds global/carts"), "{refusal}");
-    let why = "global/carts: a restore is changing it";
-    world.refuses("backup b.jsonl", why).await;
+    let began = Instant::now();
+    world.refuses("backup b.jsonl", "restore --abandon").await;
+    assert!(began.elapsed() < 5 * SECOND);
     world.run("backup b.jsonl --any-moment").await.unwrap();
     world.run("restore --abandon").await.unwrap();
     world.run("backup c.jsonl --exact").await.unwrap();
