@@ -1,11 +1,11 @@
 //! The command lines of `backup`, `verify`, `export` and `restore`.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::{ArgGroup, Args, ValueEnum};
 
 use super::past_time::MomentArguments;
+use super::upgrade::PauseArguments;
 
 #[derive(Args)]
 pub(crate) struct Selection {
@@ -53,11 +53,10 @@ pub(crate) struct BackupArguments {
     #[arg(long)]
     exact: bool,
     /// Take each actor at a moment of its own, which also works while nodes fail
-    #[arg(long, conflicts_with_all = ["exact", "pause_limit"])]
+    #[arg(long, conflicts_with = "exact")]
     pub(super) any_moment: bool,
-    /// Take the moment by a pause of at most this time, as nodes of 0.1.4 need
-    #[arg(long, hide = true, value_name = "TIME", value_parser = super::upgrade::pause_limit)]
-    pub(super) pause_limit: Option<Duration>,
+    #[command(flatten)]
+    pub(super) pause: PauseArguments,
     /// The most MiB a second, which spares the calls; 0 for no limit
     #[arg(long, value_name = "MIB", default_value_t = 12)]
     pub(crate) max_rate: u32,

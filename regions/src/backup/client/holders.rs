@@ -232,14 +232,9 @@ impl Holders {
             .await;
     }
 
-    /// Drops the snapshot of a part that has been read. If this request fails, the node drops the
-    /// snapshot when the command ends.
-    pub(super) async fn close_snapshot(&self, part: &Part) {
-        let request = &BackupRequest::Close(part.clone());
-        let holder = self.known.lock().survey.holder(part).cloned();
-        if let Some(holder) = holder {
-            drop(timeout(SURVEY_TIMEOUT, holder.ask::<()>(request)).await);
-        }
+    /// Returns the last known holder of a part, without waiting for one.
+    pub(super) fn last_known(&self, part: &Part) -> Option<AskedNode> {
+        self.known.lock().survey.holder(part).cloned()
     }
 
     pub(crate) async fn tell_all(&self, request: &BackupRequest) {

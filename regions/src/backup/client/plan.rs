@@ -8,7 +8,7 @@ use super::arguments::BackupArguments;
 use super::confined::check_is_within;
 use super::holders::{ClusterData, Holders};
 use super::take::{Taken, header, jobs, names_with_data, take, unserved};
-use super::upgrade::needed_pause;
+use super::upgrade::take_paused;
 use crate::backup::format::is_standard;
 use crate::backup::format::lines::FileHeader;
 use crate::backup::format::reader::{BackupReader, open_stream};
@@ -68,14 +68,10 @@ impl<'a> BackupPlan<'a> {
         writer: &mut BackupWriter<'_, '_>,
     ) -> Result<Option<Taken>, String> {
         let (header, arguments) = (&self.header, self.arguments);
-        let mut pause = None;
-        if header.exact && (arguments.pause_limit.is_some() || self.has_several_actors()) {
-            pause = needed_pause(arguments, &self.survey, header).await;
-            if pause.is_none() {
-                return Ok(None);
-            }
+        if header.exact && (arguments.pause.is_asked() || self.has_several_actors()) {
+            return take_paused(self, &self.survey, writer).await;
         }
-        let taken = take(self.holders, header, pause, arguments.max_rate, writer).await;
+        let taken = take(self.holders, header, None, arguments.max_rate, writer).await;
         taken.map(Some)
     }
 

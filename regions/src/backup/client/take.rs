@@ -6,14 +6,13 @@ use std::io::{self, Seek as _, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::PROGRESS_EVERY;
 use super::holders::{ClusterData, Failures, Holders};
-use super::upgrade::{self, PausePlan};
+use super::upgrade::MarkedMoment;
 use crate::Config;
 use crate::backup::format::SealedFile;
 use crate::backup::format::lines::{Counts, FileHeader, Line, VERSION, write_line};
@@ -49,8 +48,7 @@ struct PartReader {
     holders: Arc<Holders>,
     part: Part,
     kind: NameKind,
-    /// For an exact backup, the number that identifies the snapshots of its pause.
-    moment: Option<u64>,
+    moment: Option<MarkedMoment>,
     segments: mpsc::Sender<Segment>,
 }
 
@@ -85,23 +83,11 @@ pub(crate) fn header(
 pub(super) async fn take(
     holders: &Arc<Holders>,
     header: &FileHeader,
-    pause: Option<PausePlan>,
+    moment: Option<MarkedMoment>,
     max_rate: u32,
     writer: &mut BackupWriter<'_, '_>,
 ) -> Result<Taken, String> {
-    let (mut jobs, mut moment) = (jobs(header), None);
-    if let Some(mut pause) = pause {
-        let (number, time) = upgrade::mark(holders, &pause, writer.printer).await?;
-        for (part, _) in &jobs {
-            pause.parts.remove(part);
-        }
-        join_all(pause.parts.iter().map(|it| holders.close_snapshot(it))).await;
-        writer.printer.progress(format_args!(
-            "the moment is marked; calls were held for at most {} ms",
-            time.as_millis()
-        ));
-        moment = Some(number);
-    }
+    let mut jobs = jobs(header);
     write_line(writer, header).map_err(unwritten)?;
     let (mut readers, (segments, mut finished)) = (JoinSet::new(), mpsc::channel(1));
     let (mut counts, all, mut shown) = (Counts::default(), jobs.len(), Instant::now());
@@ -178,10 +164,11 @@ impl PartReader {
     /// Reads these keys, or all keys if there are none.
     async fn run(self, keys: Vec<String>) -> Result<(), String> {
         let first = PageRequest {
-            snapshot: self.moment,
-            is_exact: self.moment.is_some(),
             is_one_key: !keys.is_empty(),
-            ..PageRequest::default()
+            ..self
+                .moment
+                .map(MarkedMoment::first_page)
+                .unwrap_or_default()
         };
         for key in keys
             .into_iter()
@@ -195,8 +182,8 @@ impl PartReader {
                 next = self.read_segment(start).await?;
             }
         }
-        if first.is_exact {
-            self.holders.close_snapshot(&self.part).await;
+        if self.moment.is_some() {
+            MarkedMoment::close(&self.holders, &self.part).await;
         }
         Ok(())
     }
@@ -220,18 +207,15 @@ impl PartReader {
                         next => return Ok(self.segments.send(segment).await.ok().and(next)),
                     }
                 }
-                Err(error @ (BackupError::NotHeld | BackupError::Lost(_))) if start.is_exact => {
-                    return Err(format!(
-                        "{} has lost the moment of the backup, because {error}; take another backup, or add --any-moment",
-                        self.part.name
-                    ));
-                }
                 Err(error @ BackupError::Transient(_)) => {
                     self.holders
                         .recover(&self.part, &error, &mut failures)
                         .await?;
                 }
                 Err(error) => {
+                    if self.moment.is_some() {
+                        MarkedMoment::check_kept(&self.part, &error)?;
+                    }
                     self.holders
                         .recover(&self.part, &error, &mut restarts)
                         .await?;

@@ -1,17 +1,23 @@
 //! Nodes of 0.1.4 keep no journal for a backup. Beside them, the command pauses the cluster, so
 //! that all holders take (*mark*) their snapshots at one moment (B17). The next release deletes
-//! this folder, and the option `--pause-limit`.
+//! this folder, which also declares the option `--pause-limit`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use clap::Args;
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::arguments::BackupArguments;
 use super::holders::{AskedNode, ClusterData, Holders, SURVEY_TIMEOUT};
+use super::plan::BackupPlan;
+use super::take::{Taken, jobs, take};
 use crate::backup::format::lines::FileHeader;
-use crate::backup::protocol::{BackupError, BackupRequest, BusyActor, PAUSE_MAX, Part, PauseStep};
+use crate::backup::format::writer::BackupWriter;
+use crate::backup::protocol::{
+    BackupError, BackupRequest, BusyActor, PAUSE_MAX, PageRequest, Part, PauseStep,
+};
 use crate::journal::{JournalPage, JournalRequest};
 use crate::os::random;
 use crate::terminal::Printer;
@@ -25,6 +31,18 @@ const ATTEMPTS_MAX: u32 = 3;
 /// The time for the answers to a step, beyond the limit of the pause.
 const ANSWER_TIME: Duration = Duration::from_secs(2);
 
+#[derive(Args)]
+pub(super) struct PauseArguments {
+    /// Take the moment by a pause of at most this time, as nodes of 0.1.4 need
+    #[arg(long, hide = true, value_name = "TIME", value_parser = pause_limit)]
+    #[arg(conflicts_with = "any_moment")]
+    pause_limit: Option<Duration>,
+}
+
+/// The number that identifies the snapshots of one pause.
+#[derive(Clone, Copy)]
+pub(super) struct MarkedMoment(u64);
+
 /// One attempt to pause the cluster and mark the snapshots.
 struct Attempt {
     number: u64,
@@ -33,30 +51,80 @@ struct Attempt {
 }
 
 /// The pause of an exact backup.
-pub(super) struct PausePlan {
+struct PausePlan {
     /// The shards and singletons to pause. Names that are not backed up are paused too, unless they
     /// are skipped, because their handlers may be changing actors that are backed up.
-    pub(super) parts: BTreeSet<Part>,
-    pub(super) limit: Duration,
+    parts: BTreeSet<Part>,
+    limit: Duration,
 }
 
-pub(super) fn pause_limit(text: &str) -> Result<Duration, String> {
+fn pause_limit(text: &str) -> Result<Duration, String> {
     let limit = humantime::parse_duration(text).map_err(|it| it.to_string())?;
     (!limit.is_zero() && limit <= PAUSE_MAX)
         .then_some(limit)
         .ok_or_else(|| format!("the limit must be above zero, and at most {PAUSE_MAX:?}"))
 }
 
-/// Returns a pause if the operator has asked for one, or a node refuses to keep a journal.
-pub(super) async fn needed_pause(
-    arguments: &BackupArguments,
+/// Takes the backup by a pause, if the operator has asked for one, or a node refuses to keep a
+/// journal. Otherwise returns `None`, and writes nothing.
+pub(super) async fn take_paused(
+    plan: &BackupPlan<'_>,
     survey: &ClusterData,
-    header: &FileHeader,
-) -> Option<PausePlan> {
-    if arguments.pause_limit.is_none() && !has_old_node(survey).await {
-        return None;
+    writer: &mut BackupWriter<'_, '_>,
+) -> Result<Option<Taken>, String> {
+    let (holders, arguments, header) = (plan.holders, plan.arguments, &plan.header);
+    if !arguments.pause.is_asked() && !has_old_node(survey).await {
+        return Ok(None);
     }
-    Some(pause_plan(arguments, survey, header))
+    let mut pause = pause_plan(arguments, survey, header);
+    let (moment, time) = mark(holders, &pause, writer.printer).await?;
+    for (part, _) in jobs(header) {
+        pause.parts.remove(&part);
+    }
+    let unread = pause.parts.iter();
+    join_all(unread.map(|it| MarkedMoment::close(holders, it))).await;
+    writer.printer.progress(format_args!(
+        "the moment is marked; calls were held for at most {} ms",
+        time.as_millis()
+    ));
+    let taken = take(holders, header, Some(moment), arguments.max_rate, writer).await;
+    taken.map(Some)
+}
+
+impl PauseArguments {
+    pub(super) fn is_asked(&self) -> bool {
+        self.pause_limit.is_some()
+    }
+}
+
+impl MarkedMoment {
+    pub(super) fn first_page(self) -> PageRequest {
+        PageRequest {
+            snapshot: Some(self.0),
+            is_exact: true,
+            ..PageRequest::default()
+        }
+    }
+
+    /// Fails if an error means that the marked snapshot of a part is gone.
+    pub(super) fn check_kept(part: &Part, error: &BackupError) -> Result<(), String> {
+        match error {
+            BackupError::NotHeld | BackupError::Lost(_) => Err(format!(
+                "{} has lost the moment of the backup, because {error}; take another backup, or add --any-moment",
+                part.name
+            )),
+            BackupError::Transient(_) | BackupError::Refused(_) => Ok(()),
+        }
+    }
+
+    /// Drops the snapshot of a part. If this request fails, the node drops the snapshot when the
+    /// command ends.
+    pub(super) async fn close(holders: &Holders, part: &Part) {
+        let request = &BackupRequest::Close(part.clone());
+        if let Some(holder) = holders.last_known(part) {
+            drop(timeout(SURVEY_TIMEOUT, holder.ask::<()>(request)).await);
+        }
+    }
 }
 
 async fn has_old_node(survey: &ClusterData) -> bool {
@@ -89,17 +157,17 @@ fn pause_plan(arguments: &BackupArguments, survey: &ClusterData, header: &FileHe
     });
     PausePlan {
         parts: parts.collect(),
-        limit: arguments.pause_limit.unwrap_or(PAUSE_LIMIT),
+        limit: arguments.pause.pause_limit.unwrap_or(PAUSE_LIMIT),
     }
 }
 
-/// Pauses the cluster, and marks the snapshots. Returns the number that identifies the snapshots,
-/// and an upper bound on how long calls have waited.
-pub(super) async fn mark(
+/// Pauses the cluster, and marks the snapshots. Returns their moment, and an upper bound on how
+/// long calls have waited.
+async fn mark(
     holders: &Holders,
     plan: &PausePlan,
     printer: &mut Printer<'_>,
-) -> Result<(u64, Duration), String> {
+) -> Result<(MarkedMoment, Duration), String> {
     let (parts, limit) = (&plan.parts, plan.limit);
     let mut failure = String::new();
     for count in 0..ATTEMPTS_MAX {
@@ -126,7 +194,7 @@ pub(super) async fn mark(
         let (began, mut busy) = (Instant::now(), None);
         let marked = attempt.mark(&mut busy).await;
         failure = match (marked.and(attempt.step(PauseStep::Resume).await), busy) {
-            (Ok(_), _) => return Ok((attempt.number, began.elapsed())),
+            (Ok(_), _) => return Ok((MarkedMoment(attempt.number), began.elapsed())),
             (Err(BackupError::Refused(why)), _) => return Err(why),
             (Err(why), Some(busy)) => format!("{why}; {busy} was still busy"),
             (Err(why), None) => why.to_string(),
