@@ -40,6 +40,15 @@ struct Script {
 }
 
 impl ScriptedStore {
+    /// Returns a store that acts like `memory`, but which the actors of a cluster accept.
+    pub fn with_rows(memory: MemoryStore) -> Self {
+        Self {
+            memory,
+            has_rows: true,
+            ..Self::default()
+        }
+    }
+
     /// Fails one more save, which has no effect.
     pub fn fail_next(&self, error: SaveError) {
         self.script().next.push_back((error, false));

@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::durable::Lease;
+use quorate::durable::{Lease, StateStore};
 use quorate::host::ActorAddress;
 use quorate::lifecycle::Shutdown;
 use quorate::remote::Peer;
@@ -16,7 +16,7 @@ use super::{AnyActorRef, LeaseStore};
 /// The [`ChildSpec`] of a singleton.
 pub(super) trait SingletonSpec: Send + Sync {
     fn needs_store(&self) -> bool;
-    fn has_store(&self) -> bool;
+    fn own_store(&self) -> Option<&dyn StateStore>;
     fn has_lifetime(&self) -> bool;
     fn shutdown(&self) -> Shutdown;
     /// Starts an instance. It saves in `store`, unless the spec has a store of its own.
@@ -36,8 +36,8 @@ impl<A: Actor> SingletonSpec for ChildSpec<A> {
         Self::needs_store(self)
     }
 
-    fn has_store(&self) -> bool {
-        Self::has_store(self)
+    fn own_store(&self) -> Option<&dyn StateStore> {
+        Self::own_store(self)
     }
 
     fn has_lifetime(&self) -> bool {
@@ -58,7 +58,7 @@ impl<A: Actor> SingletonSpec for ChildSpec<A> {
         let mut spec = self.clone().name(Name::new(name)).lease(lease);
         if let Some(store) = store {
             spec = spec.watched(store.starts.watch(name, None));
-            if !spec.has_store() {
+            if spec.own_store().is_none() {
                 spec = spec.with_store(store);
             }
         }

@@ -212,6 +212,12 @@ impl HostedSingleton {
         }
     }
 
+    /// Returns whether the spec has a store that the next holder could not reach.
+    pub(crate) fn has_local_store(&self) -> bool {
+        let store = self.spec.as_ref().and_then(|it| it.own_store());
+        store.is_some_and(quorate::durable::StateStore::is_local)
+    }
+
     /// Returns the ref that leads to the present holder.
     ///
     /// # Panics

@@ -53,3 +53,8 @@ pub(crate) use shown_entries::{REPLIES, ShownMessage};
 pub(crate) use start_notes::StartNotes;
 pub(crate) use store::{LeaseStore, StateRows, StoreRequest, Task, stored};
 pub(crate) use unsent::{UnsentAnswer, UnsentRequest};
+
+/// The reason why a cluster refuses a spec whose store only one machine can reach.
+pub(crate) const LOCAL_STORE: &str = "a `FileStore` or a `MemoryStore`, so the actor would start \
+    empty on its next node; remove the store, and the cluster keeps the state; if all nodes share \
+    the file, write `FileStore::new(..).shared()`";

@@ -6,6 +6,7 @@ use quorate::remote::{BindError, LookupError};
 
 use crate::certificates::CertificatesError;
 use crate::config::StoreName;
+use crate::hosting::LOCAL_STORE;
 use crate::id::{ConfigVersion, NameError, RegionName};
 use crate::lease::TimingError;
 use crate::replica;
@@ -90,6 +91,9 @@ pub enum JoinError {
          the singleton {0}"
     )]
     LifetimeOfSingleton(&'static str),
+    /// The spec of the singleton with this name has a store that only one machine can reach.
+    #[error("the spec of the singleton {0} has {LOCAL_STORE}")]
+    LocalStore(&'static str),
     /// The operating system did not start a thread.
     #[error("cannot start an internal thread of the node: {0}")]
     Thread(#[source] io::Error),

@@ -116,6 +116,9 @@ impl<'a> Registrar<'a> {
             if host.has_lifetime() {
                 return Err(JoinError::LifetimeOfSingleton(text));
             }
+            if host.has_local_store() {
+                return Err(JoinError::LocalStore(text));
+            }
             placed.refs.follow_singleton::<A>(&self.system, &host);
             let actor = Arc::new(host.actor());
             self.add(&placed, placed.singleton()?, host)?;

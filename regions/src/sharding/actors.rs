@@ -225,7 +225,7 @@ impl ShardActors {
             validity,
             is_keyed,
         ));
-        store.set_first_slot(slot.filter(|_| !spec.has_store()));
+        store.set_first_slot(slot.filter(|_| spec.own_store().is_none()));
         let mut known = self.known.lock();
         if known.is_closed || !self.start_filter().is_open_for(Caller::Stopping) {
             return Err(StartError::LeaseExpired);

@@ -8,13 +8,13 @@ use quorate::host::{Policy, StartWatch, StateView};
 use quorate::lifecycle::Starting;
 use quorate::{Actor, ChildSpec, Spec, StartError, System};
 
-use crate::hosting::AnyActorRef;
+use crate::hosting::{AnyActorRef, LOCAL_STORE};
 
 /// The [`ChildSpec`] of one key.
 pub(crate) trait KeySpec: Send {
     fn policy(&self) -> &Policy;
     fn policy_mut(&mut self) -> &mut Policy;
-    fn has_store(&self) -> bool;
+    fn own_store(&self) -> Option<&dyn StateStore>;
     fn may_be_evicted(&self) -> bool;
     fn lifetime(&self) -> Option<Duration>;
     fn state_view(&self) -> Option<StateView>;
@@ -25,6 +25,14 @@ pub(crate) trait KeySpec: Send {
         lease: Lease,
         store: Arc<dyn StateStore>,
     ) -> Result<(Arc<dyn AnyActorRef>, Starting), StartError>;
+}
+
+/// Refuses a store that the next node of a keyed actor or a child could not reach.
+pub(super) fn check_own_store(store: Option<&dyn StateStore>) -> Result<(), String> {
+    if store.is_some_and(StateStore::is_local) {
+        return Err(format!("its spec has {LOCAL_STORE}"));
+    }
+    Ok(())
 }
 
 /// The spec of a child. It is a separate trait, so that `watched` is not compiled for the types of
@@ -42,8 +50,8 @@ impl<A: Actor> KeySpec for ChildSpec<A> {
         Spec::policy_mut(self)
     }
 
-    fn has_store(&self) -> bool {
-        Self::has_store(self)
+    fn own_store(&self) -> Option<&dyn StateStore> {
+        Self::own_store(self)
     }
 
     fn may_be_evicted(&self) -> bool {
@@ -65,7 +73,7 @@ impl<A: Actor> KeySpec for ChildSpec<A> {
         store: Arc<dyn StateStore>,
     ) -> Result<(Arc<dyn AnyActorRef>, Starting), StartError> {
         let mut spec = self.lease(lease);
-        if !spec.has_store() {
+        if spec.own_store().is_none() {
             spec = spec.with_store(store);
         }
         let (actor, starting) = system.begin_spawn(spec)?;

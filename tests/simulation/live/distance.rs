@@ -1,9 +1,11 @@
 //! Between regions, an item takes one way (S8), and an event crosses once for each node (S15).
 
 use std::cell::RefCell;
+use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use quorate::durable::MemoryStore;
+use quorate::durable::{MemoryStore, StateStore, StoredState, Storing};
+use quorate::host::RowStore;
 use quorate::host::world::delayed_bytes;
 use quorate::streams::{Position, Subscription};
 use quorate::testing::{Simulation, SimulationError, note, random_below};
@@ -23,8 +25,25 @@ const EVENTS: u32 = 5;
 const EVENT_BYTES: u32 = 50_000;
 
 thread_local! {
-    /// A store that all nodes share, so that no bytes of a save travel.
-    static STORE: MemoryStore = MemoryStore::default();
+    static STORE: SharedStore = SharedStore::default();
+}
+
+/// A store that all nodes share, so that no bytes of a save travel.
+#[derive(Clone, Default)]
+struct SharedStore(MemoryStore);
+
+impl StateStore for SharedStore {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        self.0.load()
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        self.0.save(state)
+    }
+
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        self.0.rows()
+    }
 }
 
 #[test]

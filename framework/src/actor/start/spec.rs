@@ -179,10 +179,13 @@ impl<A: Actor> ChildSpec<A> {
         self
     }
 
-    /// Returns whether the spec was given a store.
+    /// Returns the store that the spec was given.
     #[doc(hidden)]
-    pub fn has_store(&self) -> bool {
-        matches!(self.start, StartFn::Saved(_, Some(_)))
+    pub fn own_store(&self) -> Option<&dyn StateStore> {
+        match &self.start {
+            StartFn::Saved(_, Some(loader)) => Some(&*loader.store),
+            _ => None,
+        }
     }
 
     /// Sets how long the actor keeps the key of a call with [`once`](crate::Request::once). The

@@ -40,7 +40,10 @@ const CLAIM_PAUSE: Duration = Duration::from_millis(100);
 /// All files have checksums. An actor whose state file is damaged does not start, and a read of
 /// damaged entries fails.
 #[derive(Clone, Debug)]
-pub struct FileStore(Arc<StateFile>);
+pub struct FileStore {
+    file: Arc<StateFile>,
+    is_shared: bool,
+}
 
 #[derive(Debug)]
 struct StateFile {
@@ -64,19 +67,32 @@ impl FileStore {
     /// there is a second file with `.new` at the end of its name, and while it is deleted, one with
     /// `.deleted`. An empty file with `.lock` stays.
     pub fn new(path: impl Into<PathBuf>) -> Self {
-        Self(Arc::new(StateFile {
+        let file = Arc::new(StateFile {
             path: path.into(),
             last: Mutex::new(0),
             confirmed: AtomicU64::new(0),
             spaces: Mutex::default(),
             folder: OnceLock::new(),
-        }))
+        });
+        Self {
+            file,
+            is_shared: false,
+        }
+    }
+
+    /// Declares that each node which may run the actor has the same file at this path, as on a
+    /// network volume. A singleton, a keyed actor or the child of a cluster supervisor refuses any
+    /// other `FileStore`, because it would start empty after a move.
+    #[must_use]
+    pub fn shared(mut self) -> Self {
+        self.is_shared = true;
+        self
     }
 }
 
 impl StateStore for FileStore {
     fn load(&self) -> Storing<Option<StoredState>> {
-        self.0.run(|file, number| {
+        self.file.run(|file, number| {
             let mut last = file.last.lock();
             begin(&mut last, number)?;
             // Lists the spaces (sets of rows) before reading the state. Otherwise a space that is
@@ -110,7 +126,7 @@ impl StateStore for FileStore {
     }
 
     fn save(&self, mut state: Option<StoredState>) -> Storing<()> {
-        self.0.run(move |file, number| {
+        self.file.run(move |file, number| {
             let mut last = file.last.lock();
             if *last == 0 {
                 let written_back =
@@ -133,7 +149,7 @@ impl StateStore for FileStore {
     }
 
     fn claim(&self) -> Option<Storing<StoreClaim>> {
-        let file = Arc::clone(&self.0);
+        let file = Arc::clone(&self.file);
         Some(Box::pin(async move {
             for _ in 0..CLAIM_TRIES {
                 if let Some(claim) = file.run(|it, _| FileClaim::take(&it.path)).await? {
@@ -149,7 +165,11 @@ impl StateStore for FileStore {
     }
 
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
-        Some(Arc::new(FileRows(Arc::clone(&self.0))))
+        Some(Arc::new(FileRows(Arc::clone(&self.file))))
+    }
+
+    fn is_local(&self) -> bool {
+        !self.is_shared
     }
 }
 

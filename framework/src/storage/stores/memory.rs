@@ -42,6 +42,10 @@ impl StateStore for MemoryStore {
         Arc::new(self.1)
     }
 
+    fn is_local(&self) -> bool {
+        true
+    }
+
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
         Some(Arc::clone(&self.0) as _)
     }

@@ -89,6 +89,13 @@ pub trait StateStore: Send + Sync + 'static {
         false
     }
 
+    /// Returns whether other machines cannot reach the saved state, so that an actor which moves
+    /// would start empty.
+    #[doc(hidden)]
+    fn is_local(&self) -> bool {
+        false
+    }
+
     /// Reserves the store for one incarnation, until the result is dropped. Returns `None` if the
     /// store needs no reservation, for example because a lease excludes other actors.
     #[doc(hidden)]

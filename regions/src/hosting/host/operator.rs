@@ -98,7 +98,9 @@ impl HostedSingleton {
     }
 
     pub(super) fn has_own_store(&self) -> bool {
-        self.spec.as_ref().is_some_and(|it| it.has_store())
+        self.spec
+            .as_ref()
+            .is_some_and(|it| it.own_store().is_some())
     }
 }
 

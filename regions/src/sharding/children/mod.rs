@@ -28,7 +28,7 @@ pub(crate) use self::factory::ChildrenFactory;
 use self::list::{ListResult, Removal};
 use super::actors::{ShardActors, StartPermit, interrupted};
 use super::key_action::KeyAction;
-use super::key_spec::SupervisedSpec;
+use super::key_spec::{SupervisedSpec, check_own_store};
 use super::keyed::{caught, too_long};
 use super::readers::ShardData;
 use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused};
@@ -114,6 +114,7 @@ impl ShardChildren {
         if spec.lifetime().is_some() {
             return Err("its spec has `forget_after`, which is for keyed actors only; remove that, and stop the child when its work is done".to_owned());
         }
+        check_own_store(spec.own_store())?;
         Ok(spec)
     }
 

@@ -26,7 +26,7 @@ pub(super) use self::agenda::{AgendaDriver, expire_keys};
 use super::actors::{Running, ShardActors, StartPermit};
 use super::eviction::RunningActors;
 use super::key_action::KeyAction;
-use super::key_spec::KeySpec;
+use super::key_spec::{KeySpec, check_own_store};
 use super::key_store::DueTimes;
 use super::lease::ShardLease;
 use super::limits::AgendaPermit;
@@ -156,12 +156,13 @@ impl KeyedShard {
 
     fn checked_spec(&self, key: &str) -> Result<Box<dyn KeySpec>, String> {
         let mut spec = caught(|| (self.spec)(key))?;
-        if spec.has_store() && spec.lifetime().is_some() {
+        if spec.own_store().is_some() && spec.lifetime().is_some() {
             return Err("its spec has both `forget_after` and a store of its own, in which the cluster deletes nothing; remove one of them".to_owned());
         }
-        if spec.has_store() && self.data().records.has_indexes() {
+        if spec.own_store().is_some() && self.data().records.has_indexes() {
             return Err("its spec has a store of its own, whose states no index can follow; remove the store or the index".to_owned());
         }
+        check_own_store(spec.own_store())?;
         let policy = spec.policy_mut();
         policy.restart = Restart::Transient;
         policy.stop_after_idle.get_or_insert(IDLE_DEFAULT);
@@ -296,7 +297,10 @@ impl KeyedShard {
         if self.actors.name.is_paused || !self.data().start_filter.is_open_for(Caller::Other) {
             return Ok(Released::Later);
         }
-        if self.checked_spec(key).is_ok_and(|it| it.has_store()) {
+        if self
+            .checked_spec(key)
+            .is_ok_and(|it| it.own_store().is_some())
+        {
             return Ok(Released::AskReceiver);
         }
         let store = async || {

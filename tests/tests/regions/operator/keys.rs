@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Condvar, Mutex};
 
+use quorate::durable::{FileStore, MemoryStore};
 use quorate::prelude::*;
 use quorate_regions::cli::Exit;
 use quorate_regions::testing::{TestCluster, TestNode};
@@ -194,6 +195,31 @@ fn the_reminders_of_singletons_and_children_are_named_too() {
 
         succeeds(node, "cancel-reminder fitted hall hangs").await;
         assert_eq!(read(&child).await, (7, 1));
+    });
+}
+
+#[test]
+fn an_actor_of_a_cluster_refuses_a_store_that_would_not_move_with_it() {
+    simulate(async || {
+        let in_memory = || Lamp::spec().store(MemoryStore::default());
+        let in_file = || Lamp::spec().store(FileStore::new("lamp.state"));
+        let cluster = start(&ONE_NODE, move |node: ClusterBuilder| {
+            node.keyed(LAMPS, move |_| in_memory())
+                .supervisor(FITTED, move |_, ()| in_memory())
+        })
+        .await;
+        let node = cluster.node("east", 0);
+        let keyed = node.keyed(LAMPS).get("ann").read().await;
+        let child = node.supervisor(FITTED).start("hall", ()).await;
+        let singleton =
+            node.restart_with(move |it: ClusterBuilder| it.singleton(BEACON, in_file()));
+        for refusal in [
+            keyed.expect_err("the key does not start").to_string(),
+            child.expect_err("the child does not start").to_string(),
+            singleton.await.expect_err("the node fails").to_string(),
+        ] {
+            assert!(refusal.contains("remove the store"), "{refusal}");
+        }
     });
 }
 

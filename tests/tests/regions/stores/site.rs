@@ -83,8 +83,13 @@ impl<A: Resident> Site<A> {
             let spec = move || A::with(probe.clone());
             match store {
                 Store::WithoutRows => node.singleton(A::ROOMS, spec().store::<u32>(scripted)),
-                Store::Memory => node.singleton(A::ROOMS, spec().store::<u32>(scripted.memory)),
-                Store::File => node.singleton(A::ROOMS, spec().store::<u32>(FileStore::new(path))),
+                Store::Memory => {
+                    let store = ScriptedStore::with_rows(scripted.memory);
+                    node.singleton(A::ROOMS, spec().store::<u32>(store))
+                }
+                Store::File => {
+                    node.singleton(A::ROOMS, spec().store::<u32>(FileStore::new(path).shared()))
+                }
                 Store::Singleton => node.singleton(A::ROOMS, spec()),
                 Store::Child => node.supervisor(A::CHILDREN, move |_, ()| spec()),
                 Store::Keyed | Store::Postgres => node.keyed(A::ROOMS, move |key| match key {

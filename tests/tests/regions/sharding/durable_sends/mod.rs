@@ -11,6 +11,7 @@ use quorate_regions::cli::{self, Exit};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tests::PATIENCE;
+use tests::scripted_store::ScriptedStore;
 use tests::three_regions::{ONE_NODE_EACH, REGIONS, until};
 
 use self::account::{Account, Ending, Probe};
@@ -29,7 +30,8 @@ struct World {
 
 /// Registers the accounts. Some keys have a spec of their own.
 fn program(probe: &Probe) -> impl Fn(ClusterBuilder) -> ClusterBuilder + use<> {
-    let (probe, store) = (probe.clone(), quorate::durable::MemoryStore::default());
+    let memory = quorate::durable::MemoryStore::default();
+    let (probe, store) = (probe.clone(), ScriptedStore::with_rows(memory));
     let spec = move |key: &str| {
         let spec = Account::spec(probe.clone());
         match key {
