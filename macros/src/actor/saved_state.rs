@@ -120,7 +120,10 @@ impl SavedField {
             older: older.iter().map(|it| actor.replace_in(it)).collect(),
         };
         // An `Option<State>` also reads what was saved as `State`.
-        if let Some(plain) = types.within_option().filter(|it| !types.older.contains(it)) {
+        // The texts are compared, because a type from `macro_rules!` lies in an invisible group.
+        let text = |ty: &Type| quote!(#ty).to_string().replace([' ', '\n'], "");
+        let is_listed = |ty: &Type| types.older.iter().any(|it| text(it) == text(ty));
+        if let Some(plain) = types.within_option().filter(|it| !is_listed(it)) {
             types.older.insert(0, plain.clone());
         }
         let all = item.fields.clone();

@@ -379,6 +379,7 @@ impl ClusterBuilder {
             ..
         } = self;
         indexes.check()?;
+        older.check().map_err(JoinError::Arguments)?;
         confined.check(&config)?;
         let schemas = SchemaFile::parse(&schemas.unwrap_or_default())
             .map_err(|error| JoinError::Schemas(error.to_string()))?;

@@ -61,6 +61,9 @@ pub enum JoinError {
     /// An index cannot be registered, for this reason.
     #[error("{0}")]
     Index(String),
+    /// A conversion of [`arguments_from`](crate::ClusterBuilder::arguments_from) has this mistake.
+    #[error("{0}")]
+    Arguments(String),
     /// The data directory cannot be used.
     #[error("{0}")]
     DataDir(#[source] replica::OpenError),

@@ -16,7 +16,7 @@ use crate::durable::field::{
 use crate::durable::reminders::attempts;
 use crate::header::exit::ExitReason;
 use crate::message::Storable;
-use crate::storage::{SaveError, SavedMessage, StateStore, StoredState};
+use crate::storage::{SaveError, SavedMessage, StateStore, StoredState, StoredTypes};
 
 /// A store, with a pointer to the code that loads from it. Because of the pointer, that code is
 /// compiled only for actor types that get a store.
@@ -37,6 +37,9 @@ impl<A: Actor> Loader<A> {
         cx: &'c mut Context<A>,
     ) -> StartFuture<'c, A> {
         Box::pin(async move {
+            if const { A::SAVED_SCHEMAS.len() > 1 } {
+                (StoredTypes::of_state::<A>().check_from_runs()).map_err(ExitReason::error)?;
+            }
             let reader = const { &(SavedMessage::read::<A> as ReadMessage<A>) };
             let autosave = Autosave {
                 has_field: A::IS_AUTOSAVED,

@@ -148,9 +148,9 @@ impl<K: TableKey, V: Storable> Table<K, V> {
         StoredTypes::of_table(actor, self.name, &schemas)
     }
 
-    fn note_use(&self, system: &System, actor: &'static str) {
+    fn note_use(&self, system: &System, actor: &'static str) -> Result<(), String> {
         let table = (actor, self.name, V::STORED_SCHEMA.own().layout.shape);
-        system.used_tables().note(table, &|| self.types(actor));
+        system.used_tables().note(table, &|| self.types(actor))
     }
 
     /// Returns the present type, and then those of `from`.

@@ -131,7 +131,7 @@ impl<A: Actor> Context<A> {
         &self,
         table: Table<K, V>,
     ) -> Result<Option<TableReader<'_, K, V>>, ReadError> {
-        table.note_use(self.system(), A::NAME);
+        (table.note_use(self.system(), A::NAME)).map_err(ReadError::Unreadable)?;
         let durable = self.durable_ref().filter(|it| !it.record().needs_load());
         let durable = durable.ok_or_else(|| unavailable(no_store()))?;
         durable.turn().note_read();

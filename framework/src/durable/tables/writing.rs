@@ -69,7 +69,9 @@ impl<A: Actor> Saving<'_, A> {
         Q: Encode + ?Sized,
         V: Storable,
     {
-        table.note_use(self.cx.system(), A::NAME);
+        if let Err(why) = table.note_use(self.cx.system(), A::NAME) {
+            return self.with(Err(SaveError::Failed(why)));
+        }
         if let Some(kept) = table.kept
             && let Err(refusal) = self.cx.any().check_lifetime(table.name, kept)
         {

@@ -7,6 +7,7 @@
 
 mod used_tables;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(crate) use self::used_tables::UsedTables;
@@ -89,6 +90,22 @@ impl StoredTypes {
             .skip(1)
             .map(|it| it.layout.shape)
             .collect()
+    }
+
+    /// Checks that stored data tells all of these types apart.
+    ///
+    /// # Errors
+    /// Two types have the same shape, so old values would be read without their conversion.
+    pub fn check_from_runs(&self) -> Result<(), String> {
+        let shapes: BTreeSet<_> = self.readers.iter().map(|it| it.layout.shape).collect();
+        if shapes.len() == self.readers.len() {
+            return Ok(());
+        }
+        Err(format!(
+            "{}: a `from` never runs, because two of the types have the same structure; rename \
+             the field that has changed, or remove a `from` that changes nothing",
+            self.subject
+        ))
     }
 
     /// Returns the data in a form that [`StoredState::read`] takes for one of these types.

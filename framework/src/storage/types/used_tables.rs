@@ -17,13 +17,20 @@ pub(super) type TableUse = (&'static str, &'static str, u64);
 pub(crate) struct UsedTables(RwLock<BTreeMap<TableUse, StoredTypes>>);
 
 impl UsedTables {
-    pub(crate) fn note(&self, table: TableUse, types: &dyn Fn() -> StoredTypes) {
+    /// Records a table, unless its types are faulty. So each use of such a table gets the error.
+    pub(crate) fn note(
+        &self,
+        table: TableUse,
+        types: &dyn Fn() -> StoredTypes,
+    ) -> Result<(), String> {
         let known = self.0.read();
         if !known.contains_key(&table) {
             drop(known);
-            let mut known = self.0.write();
-            known.insert(table, types());
+            let types = types();
+            types.check_from_runs()?;
+            self.0.write().insert(table, types);
         }
+        Ok(())
     }
 
     /// Returns the types of each `Table` value through which this table has been used.

@@ -2,8 +2,6 @@
 //! ways: the present program must be able to decode the data of that version, and that version must
 //! be able to decode the data of the present program.
 
-use std::collections::BTreeSet;
-
 use super::{SchemaReport, keys};
 use crate::message::schema::{Conversion, Layout, Mismatch, OwnSchema, SchemaLine, Subject};
 use crate::storage::StoredTypes;
@@ -102,14 +100,10 @@ impl PresentType {
         if !matches!(subject.words().0, "state" | "table" | "children") {
             return;
         }
-        let shapes: BTreeSet<_> = readers.iter().map(|it| it.layout.shape).collect();
         let reads_new =
             |old: &&OwnSchema| Conversion::of_stored(self.written(), &old.layout).is_ok();
-        if shapes.len() < readers.len() {
-            report.errors.push(format!(
-                "{subject}: a `from` never runs, because two of the types have the same structure; \
-                 rename the field that has changed"
-            ));
+        if let Err(why) = self.stored.check_from_runs() {
+            report.errors.push(why);
         } else if subject.words().0 != "children" && readers[1..].iter().any(reads_new) {
             let mut listed = lines.iter().filter(|it| it.subject == *subject).peekable();
             // A type that the file already lists may be deployed, and can no longer be changed. So

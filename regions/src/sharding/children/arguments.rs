@@ -29,6 +29,8 @@ pub(crate) struct OlderArguments(Vec<Older>);
 struct Older {
     supervisor: &'static str,
     schema: &'static Schema,
+    /// The schema of the type to which `read` converts.
+    present: &'static Schema,
     /// A [`Read`] that converts this earlier type to the present type.
     read: Box<dyn Any + Send + Sync>,
 }
@@ -43,8 +45,19 @@ impl OlderArguments {
         self.0.push(Older {
             supervisor,
             schema: Old::STORED_SCHEMA,
+            present: T::STORED_SCHEMA,
             read: Box::new(read),
         });
+    }
+
+    /// Refuses a conversion that would never run.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        self.0.iter().try_for_each(|older| {
+            let same = self.0.iter().filter(|it| it.supervisor == older.supervisor);
+            let mut readers = vec![older.present];
+            readers.extend(same.map(|it| it.schema));
+            StoredTypes::of_children(older.supervisor, &readers).check_from_runs()
+        })
     }
 
     /// Returns all types that a supervisor can decode as arguments. `T` is the type that this

@@ -1,5 +1,6 @@
 //! The schema check names each change that breaks something, and keeps its file.
 
+use quorate::durable::MemoryStore;
 use quorate::prelude::*;
 use quorate::testing::{SchemaCheck, SchemaReport};
 
@@ -135,4 +136,11 @@ fn a_from_that_has_the_present_structure_is_an_error() {
         &check::<Till>("").errors,
         &["never runs", "rename the field"],
     );
+}
+
+#[tokio::test]
+async fn an_actor_does_not_start_with_a_from_that_never_runs() {
+    let spec = Till::spec().store(MemoryStore::default());
+    let refusal = System::new("shop").spawn(spec).await.unwrap_err();
+    assert!(refusal.to_string().contains("never runs"), "{refusal}");
 }

@@ -223,6 +223,16 @@ fn an_actor_of_a_cluster_refuses_a_store_that_would_not_move_with_it() {
     });
 }
 
+#[test]
+fn a_node_does_not_join_with_a_conversion_of_arguments_that_never_runs() {
+    simulate(async || {
+        let converting = |node| program(node).arguments_from(FITTED, |(): ()| ());
+        let refusal = TestCluster::start(&ONE_NODE, converting).await;
+        let refusal = refusal.expect_err("the node fails").to_string();
+        assert!(refusal.contains("never runs"), "{refusal}");
+    });
+}
+
 /// Runs `forget` in a process whose input the test chooses.
 #[test]
 fn answers_the_question_of_forget() {

@@ -109,3 +109,32 @@ fn the_schema_check_refuses_a_renamed_table() {
         "{error}"
     );
 }
+
+#[message]
+struct Euros(u32);
+
+#[message]
+struct Cents(u32);
+
+impl From<Euros> for Cents {
+    fn from(euros: Euros) -> Self {
+        Self(100 * euros.0)
+    }
+}
+
+#[tokio::test]
+async fn a_table_with_a_from_that_never_runs_is_neither_read_nor_written() {
+    static PRICES: Table<u8, Cents> = Table::new("prices").from::<Euros>();
+    let spec = Scripted::spec().reminder_store(MemoryStore::default());
+    let actor = System::new("shop").spawn(spec).await.unwrap();
+    let turn = actor.run(Box::new(|cx| {
+        Box::pin(async move {
+            let read = cx.get(PRICES, &1).await.map(drop);
+            assert!(matches!(read, Err(ReadError::Unreadable(_))), "{read:?}");
+            cx.put(PRICES, &1, &Cents(5)).stage();
+        })
+    }));
+    let refusal = turn.await.unwrap_err();
+    assert!(matches!(refusal, CallError::NotSaved(_)), "{refusal}");
+    assert!(refusal.to_string().contains("never runs"), "{refusal}");
+}
