@@ -168,6 +168,9 @@ pub(super) enum Question {
         key: String,
         /// The name of the reminder, as `quorate state` shows it
         reminder: String,
+        /// Also remove a reminder of Quorate's own, such as the answer of an effect
+        #[arg(long)]
+        force: bool,
     },
     /// End the actor of one key, and delete all but its unsent messages; asks first
     Forget {

@@ -170,7 +170,11 @@ async fn answer(
             name,
             key,
             reminder,
+            force,
         } => {
+            if !force {
+                keys::check_not_built_in(&reminder)?;
+            }
             let action = KeyAction::CancelReminder(reminder);
             act_on_key(client, region, printer, (&name, &key), action).await?
         }

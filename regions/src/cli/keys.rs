@@ -2,6 +2,8 @@
 
 use std::io::{self, BufRead as _};
 
+use quorate::host::ReminderFacts;
+
 use crate::sharding::KeyAction;
 use crate::terminal::Printer;
 
@@ -17,6 +19,18 @@ pub(super) fn confirm_deletion(
     let is_confirmed = typed_line().is_some_and(|it| it == "yes");
     let refusal = "refused: the deletion was not confirmed, and nothing changed; --yes confirms it in advance";
     is_confirmed.then_some(()).ok_or_else(|| refusal.to_owned())
+}
+
+/// Refuses to cancel a reminder that Quorate has set, because nothing would set it again.
+pub(super) fn check_not_built_in(reminder: &str) -> Result<(), String> {
+    if !ReminderFacts::is_built_in_name(reminder) {
+        return Ok(());
+    }
+    Err(format!(
+        "refused: the reminder {reminder:?} delivers the answer of an effect, wakes a workflow or \
+         removes expired entries, and that work would be lost; mend the program, and the reminder \
+         comes again by itself; --force cancels it nevertheless"
+    ))
 }
 
 /// Reads the operator's answer to a question. `None` if the input has ended.

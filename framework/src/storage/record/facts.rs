@@ -2,6 +2,7 @@
 
 use std::time::SystemTime;
 
+use super::answers::ANSWER_NAME;
 use super::key_receipts::ReplyFacts;
 use super::packed::{Contents, Extras, Reminder};
 use crate::storage::{StoredState, time_of};
@@ -27,13 +28,18 @@ impl ReminderFacts {
     /// Returns whether Quorate has set the reminder: for the answer of an effect, for entries that
     /// expire, or for a workflow.
     pub fn is_built_in(&self) -> bool {
-        let starts = ["quorate.expiry.", "quorate.workflow."];
-        self.is_answer() || starts.iter().any(|it| self.name.starts_with(it))
+        Self::is_built_in_name(&self.name)
+    }
+
+    /// Returns whether a reminder with this name is [built in](Self::is_built_in).
+    pub fn is_built_in_name(name: &str) -> bool {
+        let starts = [ANSWER_NAME, "quorate.expiry.", "quorate.workflow."];
+        starts.iter().any(|it| name.starts_with(it))
     }
 
     /// Returns whether the reminder delivers the answer of an effect.
     pub fn is_answer(&self) -> bool {
-        self.name.starts_with(super::answers::ANSWER_NAME)
+        self.name.starts_with(ANSWER_NAME)
     }
 }
 

@@ -233,6 +233,18 @@ fn a_node_does_not_join_with_a_conversion_of_arguments_that_never_runs() {
     });
 }
 
+#[test]
+fn the_answer_of_an_effect_is_cancelled_only_by_force() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE, program).await;
+        let node = cluster.node("east", 0);
+        set(&node.keyed(LAMPS).get("ann"), "later").await;
+        let command = "cancel-reminder lamps ann quorate.answer.1";
+        is_refused(node, command, "--force").await;
+        is_refused(node, &format!("{command} --force"), "no reminder").await;
+    });
+}
+
 /// Runs `forget` in a process whose input the test chooses.
 #[test]
 fn answers_the_question_of_forget() {
