@@ -36,7 +36,7 @@ impl Cart {
     }
 
     /// Writes to the customer. After an `Err` the reminder comes again.
-    pub async fn nudge(&self, cx: &mut Context<Self>) -> Result<(), String> {
+    pub(crate) async fn nudge(&self, cx: &mut Context<Self>) -> Result<(), String> {
         let customer = cx.key().unwrap_or("customer");
         let items = self.contents.items.join(" and ");
         let text = format!("Dear {customer}, your cart still has {items}.");

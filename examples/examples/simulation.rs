@@ -33,7 +33,11 @@ impl Shop {
             .await
     }
 
-    pub async fn bill(&mut self, order: u64, cx: &mut Context<Self>) -> Result<(), HandlerError> {
+    pub(crate) async fn bill(
+        &mut self,
+        order: u64,
+        cx: &mut Context<Self>,
+    ) -> Result<(), HandlerError> {
         let bank = cx.singleton(BANK);
         if self.is_mended {
             bank.charge(order).once(order.to_string()).await?;

@@ -85,8 +85,8 @@ fn saved_form(
     Ok(Body::from_buf(archive))
 }
 
-/// Returns the methods of the actors with this name. With `only_pub`, leaves out those that lack a
-/// plain `pub`. The list is empty if the system has not registered the name.
+/// Returns the methods of the actors with this name. With `only_pub`, leaves out those that a
+/// client may not call. The list is empty if the system has not registered the name.
 pub fn methods_of(system: &System, name: &RefName, only_pub: bool) -> Vec<OwnMethod> {
     let Some(interface) = system.interface_of(name) else {
         return Vec::new();

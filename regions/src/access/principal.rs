@@ -138,7 +138,7 @@ impl SessionGuard for Principal {
         if access.is_private() && !self.has(Right::CallPrivate) {
             return Err(self.deny(
                 &action(),
-                "a client may call only methods with a plain `pub`",
+                "a client may call only methods with a plain `pub` that take no `GaveUp`",
             ));
         }
         Ok(())

@@ -66,7 +66,8 @@ impl ActorAccess<'_> {
         Some(methods.find(|it| it.id == id)?.name)
     }
 
-    /// Returns whether the request would run a method that lacks a plain `pub`.
+    /// Returns whether the request would run a method that lacks a plain `pub`, or that takes the
+    /// answer of an effect.
     pub fn is_private(&self) -> bool {
         let (AccessKind::Call(id) | AccessKind::Cast(id)) = self.kind else {
             return false;

@@ -77,7 +77,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 ///         cx.run(PAY.with(cents).then(Self::paid)).stage();
 ///     }
 ///
-///     pub fn paid(&mut self, receipt: Result<String, GaveUp>) {
+///     pub(crate) fn paid(&mut self, receipt: Result<String, GaveUp>) {
 ///         self.0 = receipt.unwrap_or_else(|gave_up| gave_up.to_string());
 ///     }
 ///

@@ -2,7 +2,7 @@
 //! come from other nodes.
 
 use proc_macro2::TokenStream;
-use quote::{quote, quote_spanned};
+use quote::{ToTokens as _, quote, quote_spanned};
 use syn::ext::IdentExt;
 
 use super::super::early_exit;
@@ -34,7 +34,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             .iter()
             .map(|message| method::incoming(actor, message));
         let private = (actor.messages.iter())
-            .filter(|it| !matches!(it.vis, syn::Visibility::Public(_)))
+            .filter(|it| is_private(it))
             .map(|message| method::message_id(actor, message));
         quote!(::core::option::Option::Some(::quorate::__private::ActorWire {
             methods: &[#(#methods),*],
@@ -76,6 +76,14 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             #hooks
         }
     }
+}
+
+/// Returns whether clients are denied a method: it lacks a plain `pub`, or takes the answer of an
+/// effect, which only the actor's own node may give.
+fn is_private(message: &Message) -> bool {
+    let mut arguments = (message.params.iter()).filter(|it| !matches!(it.kind, ParamKind::Port(_)));
+    !matches!(message.vis, syn::Visibility::Public(_))
+        || arguments.any(|it| types::any_name(it.ty.to_token_stream(), &|it| it == "GaveUp"))
 }
 
 /// Generates `is_async`, `handle` for the async methods, and `handle_now` for the others.

@@ -58,6 +58,16 @@ async fn only_an_operator_calls_a_method_without_a_plain_pub() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_client_cannot_forge_the_answer_of_an_effect() {
+    let site = Site::new();
+    let (_cluster, ()) = tokio::join!(site.start(), site.issue_roles());
+    let client = site.client("client").await;
+    let purse = client.keyed(PURSES).get("ann");
+    assert!(is_denied(&purse.paid(Ok(1)).await));
+    assert_eq!(purse.total().await, Ok(4711));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_client_with_names_reaches_no_other_actor_even_by_a_ref() {
     let site = Site::new();
     let (cluster, ()) = tokio::join!(

@@ -65,6 +65,10 @@ impl Purse {
         self.0 += 1_000;
     }
 
+    pub fn paid(&mut self, cents: Result<u64, quorate::durable::GaveUp>) {
+        self.0 += cents.unwrap_or_default();
+    }
+
     pub fn total(&self) -> u64 {
         self.0
     }
