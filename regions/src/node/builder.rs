@@ -1,7 +1,7 @@
 //! Collects the configuration and the singletons of a node, and joins the cluster with them.
 
 use std::any::Any;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -263,8 +263,8 @@ impl ClusterBuilder {
     }
 
     /// Sets the function that does the work of an [`Effect`], as [`System::effect`] does. Each node
-    /// that runs an actor with such effects needs it. A later call for the same kind replaces the
-    /// function, so a test can build the real program and then give it a stand-in.
+    /// that runs an actor with such effects needs it. [`join`](Self::join) refuses a second
+    /// function for one name. In a `TestCluster` the later one counts, as a stand-in.
     pub fn effect<I: Storable, O: Message, Work>(
         mut self,
         effect: Effect<I, O>,
@@ -349,6 +349,10 @@ impl ClusterBuilder {
     ///
     /// If this future is dropped, the node stops. Its region may have formed already.
     pub async fn join(self) -> Result<Cluster, JoinError> {
+        let mut names = BTreeSet::new();
+        if let Some(second) = self.effects.iter().find(|it| !names.insert(it.name())) {
+            return Err(JoinError::EffectTwice(second.name()));
+        }
         self.join_with(JoinOptions::default()).await
     }
 

@@ -58,6 +58,12 @@ pub enum JoinError {
     /// Two singletons were registered under this name.
     #[error("two singletons are registered as {0:?}; give each its own name")]
     NameTwice(&'static str),
+    /// Two functions were registered for the effects with this name.
+    #[error(
+        "two functions are registered for the effect {0:?}, so one would do the work of both; give \
+         each kind of effect its own name, and register it once"
+    )]
+    EffectTwice(&'static str),
     /// An index cannot be registered, for this reason.
     #[error("{0}")]
     Index(String),

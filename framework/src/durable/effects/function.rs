@@ -90,6 +90,11 @@ impl EffectTypes {
 }
 
 impl EffectFunction {
+    /// Returns the name of the kind.
+    pub fn name(&self) -> &'static str {
+        self.settings.name
+    }
+
     /// See [`System::effect`].
     pub fn single<I: Storable, O: Message, Work>(
         effect: Effect<I, O>,

@@ -219,3 +219,23 @@ fn an_entry_that_would_keep_a_state_beyond_its_lifetime_is_refused() {
         );
     });
 }
+
+#[tokio::test]
+async fn a_node_does_not_join_with_two_functions_for_one_effect() {
+    let folder = tempfile::tempdir().unwrap();
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let config = Config::builder("shop")
+        .region("east", 1, [address])
+        .node("east", "n0")
+        .set("node.listen", "127.0.0.1:0")
+        .set("node.data_dir", folder.path().to_owned());
+    let by_mail = async |_, _| Ok::<_, EffectError>(());
+    let by_phone = async |_, _| Ok::<_, EffectError>(());
+    let node = Cluster::builder(config.build().unwrap())
+        .effect(PAY, by_mail)
+        .effect(PAY, by_phone);
+    let joined = tokio::time::timeout(SECOND, node.join()).await;
+    let refusal = joined.unwrap().expect_err("it fails").to_string();
+    assert!(refusal.contains("two functions"), "{refusal}");
+}
