@@ -119,6 +119,9 @@ pub use crate::storage::StateIndexes;
 // Requests that change the record of another key.
 pub use crate::actor::outputs::admit_request;
 
+// Code that runs again for each repetition of a request.
+pub use crate::actor::outputs::{ChangeCheck, with_change_check};
+
 // Effects.
 pub use crate::durable::effects::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};

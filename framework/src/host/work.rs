@@ -27,7 +27,7 @@ use crate::storage::{
 
 /// Returns whether the caller is a handler, a hook or a task of an actor.
 pub fn is_in_actor() -> bool {
-    crate::header::current::is_set()
+    crate::header::current::is_set() && !crate::actor::outputs::has_change_check()
 }
 
 /// As [`is_in_actor`], for an actor that was told to end.

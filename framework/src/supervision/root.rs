@@ -184,7 +184,7 @@ impl Root {
 }
 
 impl RootSupervisor for Root {
-    fn header(&self) -> &Header {
+    fn header(&self) -> &HeaderRef {
         &self.header
     }
 

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use futures_util::future::BoxFuture;
-use quorate::host::{Body, EncodeError, Schema, archive_value, read_value, schema_of};
+use quorate::host::{
+    Body, EncodeError, Schema, archive_value, read_value, schema_of, with_change_check,
+};
 use quorate::message::Encodable;
 use quorate::{CallError, HandlerError, System};
 
@@ -61,8 +63,10 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
     /// Like [`write`](Self::write), but the request needs an `Idempotency-Key`. The function also
     /// gets a key that is unique to that header and to the `user`.
     ///
-    /// The function runs for each repetition. It must pass the key to
-    /// [`once`](quorate::Request::once) in each call that changes something.
+    /// The function runs for each repetition, so it passes the key to
+    /// [`once`](quorate::Request::once) in each call that changes something. A plain call or cast
+    /// of a `&mut self` method of an autosaved actor panics before it is sent, except for the start
+    /// and the cancellation of a workflow. The tasks that the function spawns are not checked.
     pub fn write_once<X, B, R, F>(
         self,
         path: &str,
@@ -107,8 +111,9 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
             let work = work.ok_or_else(|| HttpProblem::invalid_input(REFUSED_ARGUMENTS))?;
             Ok(Box::pin(async { work.await.map(|it| archive_value(&it)) }))
         };
+        let is_once = matches!(kind, OperationKind::PostOnce);
         let handler: RouteHandler =
-            Box::new(move |call| Box::pin(run(Arc::clone(&call.route), begin(call))));
+            Box::new(move |call| Box::pin(run(Arc::clone(&call.route), is_once, begin(call))));
         let operation = Operation {
             is_function: true,
             ..Operation::new(path.to_owned(), kind, ("", body, schema_of::<R>()), handler)
@@ -122,8 +127,12 @@ fn anonymous<X>() -> MakeTarget<X> {
 }
 
 /// Runs a function in a task, which neither a disconnection nor a planned stop cuts short.
-async fn run(route: Arc<Route>, work: Result<Work, HttpProblem>) -> RouteAnswer {
-    let (work, guard, timeout) = (work?, route.stopping.guard(), route.timeout);
+async fn run(route: Arc<Route>, is_once: bool, work: Result<Work, HttpProblem>) -> RouteAnswer {
+    let (mut work, guard, timeout) = (work?, route.stopping.guard(), route.timeout);
+    if is_once {
+        let system = route.system.clone();
+        work = Box::pin(async move { with_change_check(&system, refuse_change, work).await });
+    }
     let task = tokio::spawn(quorate::host::erased(async move {
         let _guard = guard;
         tokio::time::timeout(timeout, work).await
@@ -134,4 +143,18 @@ async fn run(route: Arc<Route>, work: Result<Work, HttpProblem>) -> RouteAnswer 
         Ok(archive) => route.reply(archive),
         Err(error) => Err(HttpProblem::returned(&error, Handled::Maybe)),
     }
+}
+
+/// Refuses a change without a key, which each repetition of the request would make again. This is a
+/// panic, because the function could ignore an error, and a cast has no error for it.
+fn refuse_change(actor: &'static str, method: &'static str) {
+    #[cfg(feature = "workflows")]
+    if crate::workflow::WorkflowActor::is_safe_to_repeat(actor, method) {
+        return;
+    }
+    panic!(
+        "`{actor}::{method}` was not sent, because each repetition of the request would run it \
+         again; a function of `write_once` must call it with `.once(key)`; if the method only \
+         reads, give it `&self`"
+    );
 }

@@ -74,6 +74,14 @@ pub struct WorkflowActor {
     code: Arc<WorkflowCode>,
 }
 
+impl WorkflowActor {
+    /// Returns whether these names mean a request to a workflow whose repetition changes nothing.
+    #[cfg(feature = "gateway")]
+    pub(crate) fn is_safe_to_repeat(actor: &str, method: &str) -> bool {
+        actor == <Self as Actor>::NAME && matches!(method, "start" | "cancel")
+    }
+}
+
 #[actor(name = "quorate-regions::Workflow")]
 impl WorkflowActor {
     #[init]

@@ -27,7 +27,10 @@ mod writer;
 
 use std::sync::Arc;
 
-pub(crate) use self::count::{check_allowed, forbidden, has_sent, pause, take_back};
+pub use self::count::{ChangeCheck, with_change_check};
+pub(crate) use self::count::{
+    check_allowed, forbidden, has_change_check, has_sent, pause, take_back,
+};
 use self::gate::{CastTarget, HeldKind};
 use self::held::{GatedOutput, Sending};
 pub(crate) use self::held::{Permission, Release};
@@ -45,7 +48,7 @@ use crate::storage::SaveError;
 /// Sends a cast, or keeps it back.
 #[inline]
 pub(crate) fn cast<M: Method>(to: &RawRef<M::Actor>, method: M) -> CastResult<M::Actor> {
-    count::note();
+    count::note_request(const { changing_method::<M>() });
     match running() {
         Some(pipeline) => {
             let is_change = const { changes_state::<M>() };
@@ -85,7 +88,7 @@ pub(crate) fn make_room() -> Option<Flushing> {
 /// The call would change a saved state, although its own turn may still be undone (G13).
 #[inline]
 pub(crate) fn call<M: Method>(to: &RawRef<M::Actor>) -> Result<Option<Flushing>, Box<CallError>> {
-    count::note();
+    count::note_request(const { changing_method::<M>() });
     match running() {
         Some(pipeline) => {
             let callee = (<M::Actor as Actor>::NAME, M::NAME);
@@ -244,4 +247,13 @@ pub(crate) fn immediate() {
 /// Returns whether a method may change the saved state of its actor.
 const fn changes_state<M: Method>() -> bool {
     M::KIND.is_mut && <M::Actor as Actor>::IS_AUTOSAVED
+}
+
+/// Returns the name of a method, if the method [may change a saved state](changes_state).
+const fn changing_method<M: Method>() -> Option<&'static count::MethodName> {
+    if changes_state::<M>() {
+        Some(const { &(<M::Actor as Actor>::NAME, M::NAME) })
+    } else {
+        None
+    }
 }

@@ -104,7 +104,7 @@ pub enum ChildKind {
 /// The root supervisor of a system, as its actors see it.
 pub(crate) trait RootSupervisor: Any + Send + Sync {
     /// Returns the header, which ends with the system.
-    fn header(&self) -> &Header;
+    fn header(&self) -> &HeaderRef;
 
     /// Returns the runtime of the system.
     fn runtime(&self) -> &Handle;

@@ -215,6 +215,18 @@ pub(crate) fn gateway() -> Gateway {
             Ok(bank.singleton(TREASURY).total(None).await?)
         })
         .write_once("/donate", |it: &User| it.name.clone(), donate)
+        .write_once("/plainly", |it: &User| it.name.clone(), plainly)
+}
+
+/// Ignores its key.
+async fn plainly(bank: System, _: User, _: String, way: String) -> Result<u64, HandlerError> {
+    let treasury = bank.singleton(TREASURY);
+    match way.as_str() {
+        "call" => drop(treasury.pay("ann", 1).await),
+        "cast" => drop(treasury.pay("ann", 1).cast()),
+        _ => drop(bank.workflows(LOANS).get("loan").start(1).await??),
+    }
+    Ok(treasury.total(None).await?)
 }
 
 async fn donate(bank: System, user: User, key: String, cents: u64) -> Result<u64, HandlerError> {

@@ -189,6 +189,19 @@ fn an_error_says_whether_the_call_was_handled_and_keeps_its_secrets() {
 }
 
 #[test]
+fn a_function_that_runs_for_each_repetition_makes_no_change_without_a_key() {
+    simulate(async || {
+        let (_cluster, ann) = one_node().await;
+        for way in [r#""call""#, r#""cast""#] {
+            let answer = ann.post("/plainly", "a", way).await;
+            assert_eq!(problem(answer), "500 internal maybe");
+        }
+        let answer = ann.post("/plainly", "a", r#""workflow""#).await;
+        assert_eq!(answer, (200, json!(0)));
+    });
+}
+
+#[test]
 fn a_function_outlives_its_client_and_may_panic() {
     simulate(async || {
         let (_cluster, ann) = one_node().await;
