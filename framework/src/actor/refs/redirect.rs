@@ -319,7 +319,7 @@ impl<A: Actor> Redirector<A> {
     }
 
     /// Notes that the locations are different actors, rather than instances of one actor. A call
-    /// with an idempotency key then stays with the first actor that may have handled it.
+    /// with an idempotency key is then refused, because its repetition could reach another actor.
     #[doc(hidden)]
     pub fn choose_among_many(&self) {
         self.0.has_many_actors.get_or_init(|| ());

@@ -182,6 +182,13 @@ pub enum CallError {
          `reminder_store`"
     )]
     NoStore,
+    /// The ref chooses any member of a group, so a repetition could reach a member that does not
+    /// know the idempotency key. Not sent.
+    #[error(
+        "a ref from `any()` takes no key, because a repetition could run again on another member; \
+         use keyed actors, or always choose the same ref from `each()`"
+    )]
+    AnyMember,
     /// The method has run, but its write has failed, or one of its changes could not be saved. The
     /// actor continues from its last saved state. Repeating the call with the same idempotency key
     /// is safe.
@@ -218,6 +225,7 @@ impl CallError {
             | Self::KeyReused
             | Self::KeyTooLong
             | Self::TooManyKeys
+            | Self::AnyMember
             | Self::NoStore
             | Self::Busy
             | Self::Denied(_) => false,
@@ -271,6 +279,7 @@ impl CallError {
             | Self::KeyTooLong
             | Self::TooOld
             | Self::TooManyKeys
+            | Self::AnyMember
             | Self::NoStore => "request_key",
             Self::NotSaved(_) | Self::UnsavedTurn { .. } => "not_saved",
             Self::Busy => "busy",

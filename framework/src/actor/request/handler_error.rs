@@ -43,7 +43,7 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// | [`CallError::TooLong`], [`SaveError::TooLarge`] | 413 |
 /// | [`CallError::KeyReused`] | 422 |
 /// | [`CallError::TooManyKeys`] | 429 |
-/// | a panic, [`ReadError::Unreadable`], [`CallError::UnsavedTurn`] | 500 |
+/// | a panic, [`ReadError::Unreadable`], [`CallError::UnsavedTurn`], `AnyMember` | 500 |
 /// | [`CallError::Busy`] | 503, with `Retry-After: 1` |
 /// | any other | 503 |
 ///

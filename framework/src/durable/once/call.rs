@@ -208,11 +208,14 @@ pub(super) async fn repeat<A: Actor>(
         To::Redirected(target) => Some(target),
         To::Local(_) | To::Remote(_) => None,
     };
-    let (deadline, mut to) = (began + timeout, to.clone());
+    if target.is_some_and(|it| it.has_many_actors()) {
+        return Err(CallError::AnyMember);
+    }
+    let (deadline, follows) = (began + timeout, target.is_some());
     if is_delayed {
         tokio::time::sleep(PAUSE_MAX).await;
     }
-    if let Some(flushing) = outputs::once_call(&to, method)? {
+    if let Some(flushing) = outputs::once_call(to, method)? {
         let flushed = timeout_at(deadline, flushing).await;
         flushed
             .map_err(|_| CallError::Timeout)?
@@ -223,12 +226,11 @@ pub(super) async fn repeat<A: Actor>(
     let (mut outdated, mut doubt, mut pause) = (0, None, PAUSE_MIN);
     let (mut failed_starts, mut lost_nodes) = (0, 0);
     loop {
-        let follows = matches!(to.to, To::Redirected(_));
-        let located = timeout_at(deadline, locate(&to, outdated, Waiter::of_call(deadline))).await;
+        let located = timeout_at(deadline, locate(to, outdated, Waiter::of_call(deadline))).await;
         let failure = match located.map_err(|_| CallError::Timeout)? {
             Ok((at, version)) => {
                 attempt.age = earlier.saturating_add(began.elapsed());
-                let sending = unless_moved(&to, async {
+                let sending = unless_moved(to, async {
                     send(&at, (ID, &attempt), deadline, follows)?.await
                 });
                 let sent = timeout_at(deadline, sending).await;
@@ -244,11 +246,7 @@ pub(super) async fn repeat<A: Actor>(
                 };
                 if failure.may_redirect() {
                     outdated = failure.outdated_version(version);
-                } else if matches!(&to.to, To::Redirected(it) if it.has_many_actors()) {
-                    // The ref chooses among different actors, and only this actor may have saved
-                    // the idempotency key. So all further attempts go to the same actor.
-                    to = at;
-                } else if matches!(&to.to, To::Redirected(it) if it.has_failed()) {
+                } else if target.is_some_and(|it| it.has_failed()) {
                     failed_starts += 1;
                 }
                 failure
@@ -269,10 +267,10 @@ pub(super) async fn repeat<A: Actor>(
             lost_nodes += 1;
             if lost_nodes > 1 {
                 wait = LOSS_PAUSE_MIN * 4u32.saturating_pow(lost_nodes - 2);
-                log_lost_nodes(&to, method, &attempt.key, lost_nodes);
+                log_lost_nodes(to, method, &attempt.key, lost_nodes);
             }
         }
-        let goes_on = is_transient(&failure, matches!(to.to, To::Redirected(_)))
+        let goes_on = is_transient(&failure, follows)
             && failed_starts < FAILED_STARTS_MAX
             && Instant::now() + wait < deadline
             // A retry after `Busy` takes from the retry budget, unless an earlier attempt may have

@@ -31,7 +31,7 @@ pub(super) async fn unless_moved<A: Actor>(
     sending: impl Future<Output = Result<ReceivedReply, Failure>>,
 ) -> Result<ReceivedReply, Failure> {
     match &to.to {
-        To::Redirected(target) if !target.has_many_actors() => tokio::select! {
+        To::Redirected(target) => tokio::select! {
             biased;
             sent = sending => sent,
             () = target.moved_on() => Err(Failure::Lost(CallError::NodeDown)),

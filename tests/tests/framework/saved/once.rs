@@ -300,21 +300,14 @@ async fn a_call_whose_node_is_lost_goes_on_at_the_next_location() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_call_stays_with_the_one_of_many_actors_that_may_have_its_key() {
-    let (store, (redirector, any)) = (slow_store(), ActorRef::redirected());
-    let (first, second) = (open(&store).await, open(&slow_store()).await);
+async fn a_ref_that_chooses_among_many_actors_takes_no_key() {
+    let (account, (redirector, any)) = (open(&slow_store()).await, ActorRef::redirected());
     redirector.choose_among_many();
-    redirector.set(&first, 0);
-    store.doubt_next(true);
-    let choosing = async {
-        while first.balance().await != Ok(5) {}
-        redirector.set(&second, 0);
-    };
-    assert_eq!(
-        tokio::join!(biased; any.pay(5).once("a"), choosing).0,
-        Ok(Ok(5))
-    );
-    assert_eq!(second.balance().await, Ok(0));
+    redirector.set(&account, 0);
+    let refusal = any.pay(5).once("a").await.unwrap_err();
+    assert!(refusal.to_string().contains("keyed actors"), "{refusal}");
+    assert!(!refusal.may_have_been_handled());
+    assert_eq!(any.balance().await, Ok(0));
 }
 
 /// These bytes are stored for ever.

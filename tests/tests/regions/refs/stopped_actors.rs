@@ -45,13 +45,25 @@ impl Cart {
     }
 }
 
-/// Sends a plain call and one with a key behind a stop. Both must be handled by a new actor.
-async fn call_behind_stop(cart: &ActorRef<Cart>, key: &str, all_sent: impl Future<Output = ()>) {
+/// Sends a plain call, and one that may have a key, behind a stop. A new actor must handle both.
+async fn call_behind_stop(
+    cart: &ActorRef<Cart>,
+    key: Option<&str>,
+    all_sent: impl Future<Output = ()>,
+) {
     cart.close().timeout(PATIENCE).await.unwrap();
-    let (plain, once) = (cart.is_used(), cart.mark().once(key));
-    let (plain, once, ()) =
-        tokio::join!(biased; plain.timeout(PATIENCE), once.timeout(PATIENCE), all_sent);
-    assert_eq!((plain, once), (Ok(false), Ok(())), "{key}");
+    let (plain, mark) = (
+        cart.is_used().timeout(PATIENCE),
+        cart.mark().timeout(PATIENCE),
+    );
+    let marked = async {
+        match key {
+            Some(key) => mark.once(key).await,
+            None => mark.await,
+        }
+    };
+    let (plain, marked, ()) = tokio::join!(biased; plain, marked, all_sent);
+    assert_eq!((plain, marked), (Ok(false), Ok(())), "{key:?}");
 }
 
 /// Opens the gate when two calls wait in the mailbox of a cart.
@@ -90,8 +102,8 @@ fn calls_behind_a_stop_reach_the_next_keyed_actor_singleton_or_member() {
         // All actors run on the first node, so they get local calls and remote ones.
         for node in site.nodes() {
             let open = || open_behind_calls(&system, &gate);
-            call_behind_stop(&node.keyed(CARTS).get("ann"), node.name(), open()).await;
-            call_behind_stop(&node.singleton(TILL), node.name(), open()).await;
+            call_behind_stop(&node.keyed(CARTS).get("ann"), Some(node.name()), open()).await;
+            call_behind_stop(&node.singleton(TILL), Some(node.name()), open()).await;
 
             let first = system.spawn(member.clone()).await.unwrap();
             let mut second = None;
@@ -100,7 +112,7 @@ fn calls_behind_a_stop_reach_the_next_keyed_actor_singleton_or_member() {
                 wait_for(ActorRef::gone(&first)).await;
                 second = system.spawn(member.clone()).await.ok();
             };
-            call_behind_stop(&node.group(SPARE).any(), node.name(), replace).await;
+            call_behind_stop(&node.group(SPARE).any(), None, replace).await;
             system.terminate(&second.unwrap()).await;
         }
     });
