@@ -7,7 +7,7 @@
 //! a pipe or a source        waits                          is put off    is put off
 //! a caller at a port        waits                          is put off    is put off
 //! the attempt of an effect  only a move waits              leaves it     leaves it
-//! the task of a method      cuts it                        cuts it       waits
+//! the task of a method      waits                          cuts it       waits
 //! an attached stream        cuts it                        is put off    is put off
 //! a delayed cast            cuts it                        is put off    cuts it
 //! a cast in the mailbox     waits, if there is a store     is put off    is put off
@@ -229,7 +229,8 @@ impl Header {
                 is_handed_on: false,
             }));
         }
-        if signal != Signal::Shutdown || !(self.has_open(WorkKind::Port) || self.has_pipe()) {
+        if signal != Signal::Shutdown || !(self.has_open(WorkKind::Port) || self.has_awaited_task())
+        {
             self.close_to_senders();
         }
     }
@@ -241,16 +242,19 @@ impl Header {
         }
     }
 
-    fn has_pipe(&self) -> bool {
-        self.has_open(WorkKind::Pipe) || self.has_open(WorkKind::Source)
+    /// Returns whether a pipe, a source, or a recent task of a method runs.
+    fn has_awaited_task(&self) -> bool {
+        let kinds = [WorkKind::Pipe, WorkKind::Source, WorkKind::Task];
+        kinds.into_iter().any(|it| self.has_open(it))
     }
 
     /// Ready when an actor that was told to shut down has no open work, or has run out of time to
     /// wait for it. The time counts from the request to shut down.
     ///
-    /// During the shutdown of a whole system, `since` may be an earlier instant. If only pipes and
-    /// sources are open, the time counts from that instant, so that the waits of actors which stop
-    /// one by one do not add up. `backlog` returns the number of messages that count as open work.
+    /// During the shutdown of a whole system, `since` may be an earlier instant. If only pipes,
+    /// sources and tasks are open, the time counts from that instant, so that the waits of actors
+    /// which stop one by one do not add up. `backlog` returns the number of messages that count as
+    /// open work.
     #[cold]
     pub(crate) fn poll_open_work(
         &self,
@@ -264,7 +268,7 @@ impl Header {
             return Poll::Ready(());
         };
         let has_port = stop.awaits_ports && self.has_open(WorkKind::Port);
-        let has_work = has_port || self.has_pipe();
+        let has_work = has_port || self.has_awaited_task();
         let limit = WAIT_MAX.min(match shutdown {
             // The last fifth of the time is left for an orderly stop.
             Shutdown::After(time) => time / 5 * 4,

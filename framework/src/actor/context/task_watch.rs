@@ -1,6 +1,6 @@
-//! [`TaskWatch`]: delays the eviction of an actor while a recently spawned task runs, and logs a
-//! task that is dropped unfinished because its actor is evicted, idle or moved. An *eviction* ends
-//! a keyed actor early, because its node is short of memory.
+//! [`TaskWatch`]: delays the eviction or the planned move of an actor while a recently spawned task
+//! runs, and logs a task that is dropped unfinished because its actor is evicted, idle or moved. An
+//! *eviction* ends a keyed actor early, because its node is short of memory.
 
 use std::pin::pin;
 use std::task::Waker;
@@ -20,8 +20,8 @@ use crate::runtime::log_limiter::log_limited;
 /// Watches one task of an actor that a cluster has placed.
 pub(super) struct TaskWatch {
     actor: Current,
-    /// The guard that delays an eviction, the longest such delay, and the waker of the actor's
-    /// message loop.
+    /// The guard that delays an eviction or a move, the longest such delay, and the waker of the
+    /// actor's message loop.
     spared: Option<(OpenWork, Duration, Waker)>,
     /// False for a task of `#[init]`, which is meant to end with its actor.
     is_of_method: bool,
@@ -30,7 +30,7 @@ pub(super) struct TaskWatch {
 
 impl TaskWatch {
     /// Begins to watch a task. `spared` is set only for a task that a method has spawned, and makes
-    /// an eviction wait for that task.
+    /// an eviction or a move wait for that task.
     pub(super) fn new(header: HeaderRef, spared: Option<(Shutdown, Waker)>) -> Self {
         Self {
             actor: Current::of(&header),

@@ -129,6 +129,17 @@ fn an_eviction_waits_for_the_task_of_a_method() {
 }
 
 #[test]
+fn a_move_waits_for_the_task_of_a_method() {
+    simulate(async || {
+        let (site, carts, metrics) = start(9).await;
+        carts.get("ann").notify(2 * SECOND).await.unwrap();
+        site.node("east", 0).leave().await.unwrap();
+        assert_eq!(FINISHED.load(Ordering::Relaxed), 1);
+        assert_eq!(lost(&metrics, "task"), Some(0.0));
+    });
+}
+
+#[test]
 fn a_burst_of_short_tasks_is_not_refused_because_of_an_earlier_one() {
     simulate(async || {
         let (_site, carts, _) = start(4).await;
