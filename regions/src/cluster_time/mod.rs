@@ -23,7 +23,7 @@ use quorate::host::{ClockFuture, Mutex, WallClock};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use self::review::ClockReview;
+use self::review::{ClockReview, ERROR_MAX};
 use self::table::{ClockSample, ClockTable, Interval};
 use crate::discovery::Contacts;
 use crate::id::{HostPort, RegionName, ResourceId};
@@ -175,6 +175,16 @@ impl ClusterTime {
                 _ = news.changed() => {}
                 _ = skipped.changed() => {}
             }
+        }
+    }
+
+    /// Waits until this node's own clock shows `time` too. Otherwise a handler that computes the
+    /// next midnight from that clock would choose the same midnight again. A clock that is so far
+    /// behind that the status names it delays nothing.
+    async fn await_own_clock(&self, time: WallTime) {
+        let own = self.with_skipped(wall_clock::now().into());
+        if let lag @ 1..=ERROR_MAX = time.0.saturating_sub(own.0) {
+            sleep(Duration::from_millis(lag)).await;
         }
     }
 
@@ -363,6 +373,9 @@ impl WallClock for ClusterTime {
 
     fn sleep_until(&self, time: SystemTime) -> ClockFuture<()> {
         let clock = self.clone();
-        Box::pin(async move { clock.sleep_until(time.into()).await })
+        Box::pin(async move {
+            clock.sleep_until(time.into()).await;
+            clock.await_own_clock(time.into()).await;
+        })
     }
 }

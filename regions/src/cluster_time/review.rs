@@ -10,7 +10,7 @@ use crate::records::WallTime;
 use super::table::{ClockTable, Interval};
 
 /// The greatest difference between two times that is not reported, in milliseconds.
-const ERROR_MAX: u64 = 5_000;
+pub(super) const ERROR_MAX: u64 = 5_000;
 /// How long the status shows that the time has jumped back.
 const JUMP_SHOWN: Duration = Duration::from_mins(10);
 

@@ -6,7 +6,7 @@ use quorate::prelude::*;
 use quorate::testing::Log;
 use quorate_regions::testing::TestCluster;
 use tests::simulate;
-use tests::three_regions::until;
+use tests::three_regions::{ONE_NODE_EACH, until};
 
 const DAY: Duration = Duration::from_hours(24);
 static SHOPS: Name<Shop> = Name::new("shops");
@@ -39,6 +39,14 @@ impl Shop {
         cx.stop();
         cx.remind_at("nightly", |me| me.nightly(), midnight).await
     }
+
+    pub fn plan(&self, at: SystemTime, cx: &mut Context<Self>) {
+        cx.remind_at("bill", |me| me.bill(), at).stage();
+    }
+
+    pub fn bill(&self) {
+        self.0.add(("bill", SystemTime::now()));
+    }
 }
 
 #[test]
@@ -69,5 +77,33 @@ fn a_period_from_init_and_a_reminder_for_each_midnight_run_once_a_day() {
             assert_eq!(names, ["nightly", "report"]);
             assert!(times[0] > began + DAY * day - DAY / 4);
         }
+    });
+}
+
+#[test]
+fn a_reminder_waits_for_the_clock_of_a_node_that_is_a_little_behind() {
+    simulate(async || {
+        let log = Log::default();
+        let own = log.clone();
+        let cluster = TestCluster::start(&ONE_NODE_EACH, move |node| {
+            let log = own.clone();
+            match node.config().node.region.as_str() {
+                "east" => node.keyed(SHOPS, move |_| Shop::spec(log.clone())),
+                _ => node.follow_keyed(SHOPS),
+            }
+        });
+        let cluster = cluster.await.unwrap();
+        let east = cluster.node("east", 0);
+        east.set_wall_clock(SystemTime::now() - Duration::from_secs(3));
+        let (shop, due) = (
+            east.keyed(SHOPS).get("ann"),
+            SystemTime::now() + Duration::from_mins(1),
+        );
+        shop.plan(due).timeout(tests::PATIENCE).await.unwrap();
+        tokio::time::sleep(Duration::from_secs(70)).await;
+        let [("bill", at)] = log.take()[..] else {
+            panic!("the reminder has not run once");
+        };
+        assert!(at >= due, "{:?} early", due.duration_since(at));
     });
 }
