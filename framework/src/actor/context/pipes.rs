@@ -8,6 +8,7 @@ use super::{Context, TooManyTasks};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::{Item, MessageExt};
+use crate::actor::outputs;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::request::{Method, Request};
@@ -45,6 +46,9 @@ impl<A: Actor> Context<A> {
     /// The method runs even after the caller's deadline, because the future has already done its
     /// work.
     ///
+    /// In a call with [`once`](Request::once), the turn is undone if that method takes `&mut self`
+    /// of an autosaved actor, because the idempotency key would be saved without the change.
+    ///
     /// # Errors
     /// [`TooManyTasks`]. The future was dropped, and the caller gets
     /// [`NoReply`](crate::CallError::NoReply).
@@ -56,7 +60,9 @@ impl<A: Actor> Context<A> {
     ) -> Result<(), TooManyTasks> {
         self.tasks_with_room()?;
         if let Some(durable) = self.durable() {
-            durable.turn_mut().note_pipe();
+            durable
+                .turn_mut()
+                .note_pipe(const { outputs::changes_state::<M>() });
         }
         let (me, cell) = (self.me(), Arc::clone(&self.cell));
         let work = self.open_work(WorkKind::Pipe);

@@ -245,7 +245,7 @@ pub(crate) fn immediate() {
 }
 
 /// Returns whether a method may change the saved state of its actor.
-const fn changes_state<M: Method>() -> bool {
+pub(crate) const fn changes_state<M: Method>() -> bool {
     M::KIND.is_mut && <M::Actor as Actor>::IS_AUTOSAVED
 }
 

@@ -17,6 +17,7 @@ use crate::actor::request::reply::{Port, ReplyPort};
 use crate::actor::{Actor, outputs};
 use crate::durable::events::Events;
 use crate::durable::upgrade::warn_of_nested_error;
+use crate::storage::SaveError;
 use crate::upgrade::refusal_by_end;
 
 /// The port of any reply but [`Events`].
@@ -101,9 +102,24 @@ impl AnyContext<'_> {
     fn note_port(&mut self) {
         let Some(turn) = self.turn() else { return };
         match turn.port.take().and_then(|it| it.get().cloned()) {
-            None => turn.facts.result = MethodResult::Open,
+            None => {
+                turn.facts.result = MethodResult::Open;
+                if turn.has_piped_change && turn.facts.delivery == DeliveryKind::Once {
+                    self.refuse_piped_change();
+                }
+            }
             Some(None) => {}
             Some(Some(error)) => self.note_result(MethodResult::PortError, error),
+        }
+    }
+
+    /// Undoes a `once` call that leaves its change and its reply to a pipe. If the pipe were lost,
+    /// each repetition would be told that the request was handled.
+    fn refuse_piped_change(&mut self) {
+        let why = "a call with `once` cannot leave its change and its reply to a pipe, because its \
+                   key would be saved without them; await the work in the method, or use an effect";
+        if let Some(autosave) = self.autosave() {
+            autosave.staged.refuse(SaveError::Failed(why.to_owned()));
         }
     }
 

@@ -30,6 +30,8 @@ pub(crate) struct TurnRecord {
     pub(super) error: Option<Box<ErrorTexts>>,
     /// Whether that `Err` tells its caller to try again.
     pub(crate) asks_for_retry: bool,
+    /// Whether the method has begun a pipe whose output may change the state.
+    pub(super) has_piped_change: bool,
     /// The error of the first save that has failed.
     save_error: Option<SaveError>,
     /// Whether a table was read. It is atomic like the next field.
@@ -116,7 +118,9 @@ impl TurnRecord {
         Some(self.why_not_saved())
     }
 
-    pub(crate) fn note_pipe(&mut self) {
+    /// Notes a new pipe. `is_change` says that the method for its output may change the state.
+    pub(crate) fn note_pipe(&mut self, is_change: bool) {
+        self.has_piped_change |= is_change;
         self.facts.result = MethodResult::Open;
     }
 

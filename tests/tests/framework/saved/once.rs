@@ -40,6 +40,12 @@ impl Account {
         });
     }
 
+    /// Leaves the payment and its reply to a later turn.
+    pub fn pay_by_pipe(&self, cents: u64, reply: ReplyPort<u64>, cx: &mut Context<Self>) {
+        cx.pipe_reply(async {}, reply, move |me, ()| me.pay_early(cents))
+            .unwrap();
+    }
+
     pub async fn close(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         self.0 = 0;
         cx.forget().await
@@ -121,6 +127,17 @@ async fn a_reply_that_was_not_saved_is_given_once() {
         assert_eq!(statement().await.err(), (!is_kept).then(|| handled.clone()));
     }
     assert_eq!(account.balance().await, Ok(2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_is_not_saved_for_a_change_that_is_left_to_a_pipe() {
+    let account = open(&slow_store()).await;
+    for _ in 0..2 {
+        let refusal = account.pay_by_pipe(2).once("a").await.unwrap_err();
+        assert!(refusal.to_string().contains("pipe"), "{refusal}");
+    }
+    tokio::time::sleep(HOUR).await;
+    assert_eq!(account.pay_by_pipe(3).await, Ok(3));
 }
 
 #[tokio::test(start_paused = true)]
