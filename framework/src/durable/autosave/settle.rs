@@ -14,7 +14,7 @@ use crate::durable::field::AnyField;
 use crate::durable::turn::LastSave;
 use crate::header::exit::{ExitReason, log_failure};
 use crate::mutations::ActorMutation;
-use crate::storage::{Change, SaveError, StoredState};
+use crate::storage::{Change, EntryChange, SaveError, StoredState};
 
 /// Settles the turn of an actor. Returns an error if the method has succeeded, but the turn is
 /// undone because it cannot be saved.
@@ -36,6 +36,9 @@ impl AnyContext<'_> {
     ) -> Result<Option<SaveError>, ExitReason> {
         let (system, failure) = (self.system(), self.exit().filter(|it| !it.is_expected()));
         let (is_in_doubt, is_stopping) = (self.must_reinitialise(), self.exit().is_some());
+        if is_stopping {
+            self.refuse_stop_without_sends();
+        }
         let Some(autosave) = self.autosave() else {
             return Ok(None);
         };
@@ -71,6 +74,24 @@ impl AnyContext<'_> {
             },
         };
         self.undo(field, error).map(|()| refused)
+    }
+
+    /// Makes a stop a failure if the method's `Err` drops a durable message or an effect. After an
+    /// orderly end, a supervisor would delete the only actor that can still send them. A keyed
+    /// actor keeps its state, so its stop stays orderly.
+    #[cold]
+    fn refuse_stop_without_sends(&mut self) {
+        let durable = self.durable();
+        let Some(durable) = durable.filter(|it| !it.record().store().wakes_actor()) else {
+            return;
+        };
+        let autosave = durable.autosave();
+        let is_send = |it: &Change| matches!(it, Change::Entry(EntryChange::Send(_)));
+        if autosave.turn.has_error && autosave.staged.changes.iter().any(is_send) {
+            let why = "the method has called `stop`, but its `Err` drops a durable message or an \
+                       effect; return `Ok` to send that and to stop";
+            autosave.staged.refuse(SaveError::Failed(why.to_owned()));
+        }
     }
 
     /// Stages the field if it must be saved. If the turn handles a reminder, also stages its

@@ -37,6 +37,7 @@ impl Probe {
 pub(super) enum Ending {
     Stay,
     Stop,
+    StopAndFail,
     Forget,
 }
 
@@ -103,6 +104,10 @@ impl Account {
         match ending {
             Ending::Stay => return Ok(()),
             Ending::Stop => {}
+            Ending::StopAndFail => {
+                cx.stop();
+                return Err(SaveError::Failed("a later step".to_owned()));
+            }
             Ending::Forget => cx.forget().await?,
         }
         cx.stop();

@@ -4,7 +4,7 @@ use quorate::host::{ActorMutation, plant};
 use quorate_regions::prelude::*;
 use tests::simulate;
 
-use super::Ending::{Forget, Stay};
+use super::Ending::{Forget, Stay, StopAndFail};
 use super::{JOBS, World, pay, received};
 
 #[test]
@@ -79,5 +79,22 @@ fn children_that_pay_themselves_or_each_other_and_end_leave_no_key() {
         for id in ["ann", "bob", "eve", "temporary"] {
             assert_eq!(world.probe.count(&format!("{id} adds")), 1, "{id}");
         }
+    });
+}
+
+#[test]
+fn a_child_that_stops_keeps_its_state_if_an_error_has_dropped_its_message() {
+    simulate(async || {
+        let world = World::alone().await;
+        let (job, bob) = (world.child("job").await, world.get("bob"));
+        job.add(7).await.unwrap().unwrap();
+        let paid = job.pay(bob, 1, StopAndFail).await;
+        assert!(matches!(paid, Ok(Err(_))), "{paid:?}");
+        tokio::time::sleep(Duration::from_secs(10)).await;
+        assert_eq!(job.numbers().await, Ok(vec![7]));
+
+        // An error that has dropped no message ends the child.
+        job.end(StopAndFail).await.unwrap().unwrap_err();
+        world.until_no_keys("jobs").await;
     });
 }
