@@ -238,7 +238,7 @@ impl<S, E> Gate<S, E> {
     /// Decides whether the running turn may ask its cluster to change another key (G13).
     pub(super) fn admit_request(&self, is_repeatable: bool) -> bool {
         (self.collected.as_ref())
-            .is_none_or(|it| !it.borrows_field || (is_repeatable && it.is_repeated))
+            .is_none_or(|it| !it.may_save() || (is_repeatable && it.is_repeated))
     }
 
     /// Decides whether the running turn may call an actor, and then queues the turn's casts to that
@@ -249,7 +249,7 @@ impl<S, E> Gate<S, E> {
             is_change: true,
         };
         let is_refused = self.collected.as_ref().is_some_and(|it| {
-            it.borrows_field && (is_change || it.outputs.iter().any(|it| it.1 == changing))
+            it.may_save() && (is_change || it.outputs.iter().any(|it| it.1 == changing))
         });
         if !is_refused {
             self.join_where(|kind| matches!(kind, HeldKind::Cast { to, .. } if to == callee));
@@ -260,8 +260,7 @@ impl<S, E> Gate<S, E> {
     /// Queues the casts and items of the running turn, unless the turn may have changes to save.
     /// Returns whether it has queued them.
     pub(super) fn release_messages(&mut self) -> bool {
-        let may_save =
-            (self.collected.as_ref()).is_some_and(|it| it.borrows_field || it.has_staged);
+        let may_save = self.collected.as_ref().is_some_and(Collected::may_save);
         if !may_save {
             self.join_where(|kind| matches!(kind, HeldKind::Cast { .. } | HeldKind::Item));
         }
@@ -379,5 +378,12 @@ impl<S, E> Gate<S, E> {
 
     fn outputs(&self) -> usize {
         self.held.len() + self.leaving + self.collected.as_ref().map_or(0, |it| it.outputs.len())
+    }
+}
+
+impl<E> Collected<E> {
+    /// Returns whether the turn may have changes that an undo would take back.
+    fn may_save(&self) -> bool {
+        self.borrows_field || self.has_staged
     }
 }

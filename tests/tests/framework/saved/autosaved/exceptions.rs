@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate::durable::{MemoryStore, StateStore as _, StoredState};
+use quorate::durable::{MemoryStore, StateStore as _, StoredState, Table};
 use quorate::prelude::*;
 use quorate::sending::Delayed;
 use quorate::supervision::DynamicSupervisor;
@@ -10,6 +10,8 @@ use quorate::testing::Log;
 use tokio::time::sleep;
 
 use super::account::SECOND;
+
+static DEBITS: Table<u64, u64> = Table::new("debits");
 
 type Refusal = Result<(), String>;
 
@@ -99,6 +101,12 @@ impl Bank {
         to.total().await.unwrap()
     }
 
+    /// Stages an entry, pays another bank, and then fails.
+    pub(crate) async fn book(&self, to: ActorRef<Bank>, cx: &mut Context<Self>) -> Refusal {
+        cx.append(DEBITS, &1).stage();
+        Err(format!("{:?}", to.add(0, 1).await))
+    }
+
     pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
@@ -136,6 +144,14 @@ pub(super) async fn a_turn_that_may_be_undone_changes_no_saved_actor_by_a_plain_
         sleep(SECOND).await;
         assert_eq!(to.total().await, Ok(cents));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_method_that_has_staged_a_change_changes_no_saved_actor_by_a_plain_call() {
+    let [from, to] = banks(&System::new("test")).await;
+    let paid = from.book(to.clone()).await.unwrap().unwrap_err();
+    assert!(paid.contains("UnsavedTurn"), "{paid}");
+    assert_eq!(to.total().await, Ok(0));
 }
 
 #[tokio::test(start_paused = true)]
