@@ -247,7 +247,8 @@ async fn restored() -> Outcome {
     sleep(300 * MS).await;
     let file = node.config_file().with_file_name("backup.jsonl");
     let file = file.display();
-    command(node, &format!("backup {file}")).await;
+    // A backup of one moment takes longer than the short texts.
+    command(node, &format!("backup --any-moment {file}")).await;
     assert_eq!(read(node, "bob").await?, [(60, Said::End(60))]);
     node.keyed(WRITERS).forget("bob").await?;
     let restore = format!("restore {file} --all --replace --prune --undo {file}.undo");
