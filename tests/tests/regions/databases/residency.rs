@@ -106,7 +106,7 @@ async fn american_traces(
             assert_refused(us, &format!("state {mistyped} key-zebra-0"), "no such name").await;
         }
         quorate(us, "state patients@us key-other-0").await?;
-        assert_refused(us, "state patients@us key-zebra-0", "key-zebra-0").await;
+        assert_refused(us, "state patients@us key-zebra-0", "no record").await;
         let status = status_with(us, "until").await;
         cluster.restart("eu-a").await?;
         sleep(20 * SECOND).await;
