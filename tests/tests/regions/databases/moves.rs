@@ -139,7 +139,7 @@ fn a_move_evens_the_shards_out_and_the_status_asks_for_the_new_list() {
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
 fn a_cluster_that_is_formed_anew_waits_for_a_silent_database() {
-    let scenario = async || {
+    simulate(async || {
         let (cluster, books) = start(&REGIONS[..1], &ALL).await?;
         cluster.stop_database("b");
         form_anew(&cluster, &["b", "c", "a"]).await?;
@@ -148,17 +148,8 @@ fn a_cluster_that_is_formed_anew_waits_for_a_silent_database() {
         cluster.start_database("b");
         books.check(cluster.any_node().await).await?;
         assert!(status.is_err_and(|it| it.contains("the database b is unavailable")));
-        Outcome::Ok(())
-    };
-    simulate(scenario);
-    let failure = Simulation::new()
-        .seeds(1)
-        .replays(0)
-        .find_failure(async || {
-            let _fault = plant(Some(Mutation::SkipsSilentDatabase));
-            scenario().await
-        });
-    assert!(failure.is_some_and(|it| it.reason().contains("is lost")));
+        Ok(())
+    });
 }
 
 #[test]
@@ -186,20 +177,31 @@ fn a_cluster_that_is_formed_anew_refuses_a_shard_that_two_databases_have() {
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
 fn a_cluster_that_is_formed_anew_starts_no_key_empty_whose_database_is_not_listed() {
+    let scenario = async |listed| {
+        let (cluster, books) = start(&REGIONS[..1], &["a"]).await?;
+        let node = cluster.any_node().await;
+        cluster.stop_database("a");
+        form_anew(&cluster, &[listed]).await?;
+        sleep(10 * SECOND).await;
+        cluster.start_database("a");
+        let loaded = books.on(node).saved::<Chart>(&books.key(0)).await;
+        assert!(!matches!(loaded, Ok(None)), "the chart is lost");
+        status_with(node, "the database a has records of the shard").await;
+        edit_files(&cluster, LIST, &format!("{LIST} = ['a']"))?;
+        restart_all(&cluster).await?;
+        books.check(node).await
+    };
     for listed in ["regions", "b"] {
-        simulate(async || {
-            let (cluster, books) = start(&REGIONS[..1], &["a"]).await?;
-            let node = cluster.any_node().await;
-            cluster.stop_database("a");
-            form_anew(&cluster, &[listed]).await?;
-            sleep(10 * SECOND).await;
-            cluster.start_database("a");
-            status_with(node, "the database a has records of the shard").await;
-            edit_files(&cluster, LIST, &format!("{LIST} = ['a']"))?;
-            restart_all(&cluster).await?;
-            books.check(node).await
-        });
+        simulate(async || scenario(listed).await);
     }
+    let failure = Simulation::new()
+        .seeds(1)
+        .replays(0)
+        .find_failure(async || {
+            let _fault = plant(Some(Mutation::SkipsSilentDatabase));
+            scenario("b").await
+        });
+    assert!(failure.is_some_and(|it| it.reason().contains("is lost")));
 }
 
 #[test]
