@@ -129,6 +129,8 @@ pub enum ActorMutation {
     AcceptsUnderHold,
     /// A running actor gets its reminders during the hold of a restore (B13).
     RemindsUnderHold,
+    /// A call changes an actor that a restore is replacing (B13).
+    SavesCallsUnderHold,
     /// A receiver takes an attempt that was sent before the end of its hold (B15).
     TakesAttemptsFromBeforeHold,
     /// An effect that was loaded from the store is treated as if no attempt of it had begun (F4).

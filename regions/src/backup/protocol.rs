@@ -82,6 +82,13 @@ pub(crate) enum BackupRequest {
         position: BasePosition,
         is_one_key: bool,
     },
+    /// As `Hold`, for a restore that overwrites these keys, or all keys if there are none. Calls
+    /// cannot change them during the hold.
+    ReplacingHold {
+        part: Part,
+        is_total: bool,
+        keys: Vec<String>,
+    },
 }
 
 /// The region in a command's configuration file, and whether the operator lets the command read
@@ -266,7 +273,9 @@ impl BackupRequest {
     /// Returns the part that the request writes to, or on which it begins a hold.
     pub(crate) fn written_part(&self) -> Option<&Part> {
         match self {
-            Self::Write(part, _) | Self::Hold { part, .. } => Some(part),
+            Self::Write(part, _) | Self::Hold { part, .. } | Self::ReplacingHold { part, .. } => {
+                Some(part)
+            }
             _ => None,
         }
     }
@@ -323,7 +332,7 @@ impl BackupRequest {
                     AuditedAction::new("restore", &part.name).key(key),
                 )
             }
-            Self::Hold { part, .. } => (
+            Self::Hold { part, .. } | Self::ReplacingHold { part, .. } => (
                 Right::Change,
                 AuditedAction::new("restore", &part.name).detail("hold"),
             ),

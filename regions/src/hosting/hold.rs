@@ -5,6 +5,7 @@
 //! The [`LeaseStore`] adds the hold to each state that it saves, and removes it from each state
 //! that it loads. So neither the actor nor the records of a shard ever see the hold.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tokio::time::timeout;
 use super::problems::LeaseProblems;
 use super::store::LeaseStore;
 use crate::cluster_time::ClusterTime;
+use crate::id::hash;
 use crate::mutations::Mutation;
 use crate::report::ActorProblem;
 
@@ -26,7 +28,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The restore that has a hold on a shard or a singleton. This struct is stored in the postcard
 /// encoding, so its fields must not change.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedHold {
     /// The number that identifies this run of the restore command.
     pub(crate) run: u64,
@@ -35,7 +37,15 @@ pub(crate) struct SavedHold {
     /// Whether this hold took over from that of an earlier restore, which may have left the data
     /// half restored.
     pub(crate) is_inherited: bool,
+    /// The actors that the restore overwrites, if any. They are stored after the other fields.
+    #[serde(skip)]
+    pub(crate) replaced: Option<ReplacedKeys>,
 }
+
+/// The keys that calls cannot change during a hold; all keys if the set is empty. It has only short
+/// digests, because a hold is stored in all regions, and the keys may be confined.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ReplacedKeys(BTreeSet<u16>);
 
 /// The functions that add a hold to one kind of state, and remove it again. Earlier releases can
 /// read a state with a hold, and ignore the hold.
@@ -62,6 +72,38 @@ pub(crate) struct LeaseHold {
     restore_lock: RwLock<()>,
     clock: ClusterTime,
     problems: Arc<LeaseProblems>,
+}
+
+impl SavedHold {
+    fn encode(&self) -> postcard::Result<Vec<u8>> {
+        let bytes = postcard::to_stdvec(self)?;
+        match &self.replaced {
+            Some(keys) => postcard::to_extend(keys, bytes),
+            None => Ok(bytes),
+        }
+    }
+
+    fn decode(bytes: &[u8]) -> postcard::Result<Self> {
+        let (hold, rest) = postcard::take_from_bytes(bytes)?;
+        let replaced = postcard::from_bytes(rest).ok();
+        Ok(Self { replaced, ..hold })
+    }
+}
+
+impl ReplacedKeys {
+    #[cfg(feature = "admin")]
+    pub(crate) fn new(keys: &[String]) -> Self {
+        Self(keys.iter().map(|it| Self::digest(it)).collect())
+    }
+
+    fn contains(&self, key: &str) -> bool {
+        self.0.is_empty() || self.0.contains(&Self::digest(key))
+    }
+
+    /// Takes the high bits of the hash, because the keys of one shard share the low ones.
+    fn digest(key: &str) -> u16 {
+        (hash(&[key]) >> 48) as u16
+    }
 }
 
 impl HoldForm {
@@ -91,6 +133,13 @@ impl LeaseHold {
         }
     }
 
+    /// Returns whether the restore that has the hold overwrites this key.
+    pub(crate) fn replaces(&self, key: &str) -> bool {
+        let saved = self.saved.lock();
+        let replaced = saved.as_ref().and_then(|it| it.replaced.as_ref());
+        replaced.is_some_and(|it| it.contains(key))
+    }
+
     /// Returns a guard that keeps the hold from changing during a load or a save.
     pub(super) async fn lock_state(&self) -> OwnedRwLockReadGuard<()> {
         match Arc::clone(&self.state_lock).try_read_owned() {
@@ -107,7 +156,7 @@ impl LeaseHold {
         };
         // A later release may have written a hold that this release cannot decode. Its restore is
         // unfinished all the same, so a default hold takes its place.
-        self.set(Some(postcard::from_bytes(&hold).unwrap_or_default()));
+        self.set(Some(SavedHold::decode(&hold).unwrap_or_default()));
         own
     }
 
@@ -116,30 +165,32 @@ impl LeaseHold {
         &self,
         state: Option<StoredState>,
     ) -> Result<Option<StoredState>, SaveError> {
-        let hold = *self.saved.lock();
-        self.join(state, hold)
+        self.join(state, self.saved.lock().as_ref())
     }
 
     fn join(
         &self,
         state: Option<StoredState>,
-        hold: Option<SavedHold>,
+        hold: Option<&SavedHold>,
     ) -> Result<Option<StoredState>, SaveError> {
         let Some(hold) = hold.filter(|_| !Mutation::SavesNoHold.is_planted()) else {
             return Ok(state);
         };
-        let bytes = postcard::to_stdvec(&hold).map_err(|it| SaveError::Failed(it.to_string()))?;
+        let bytes = hold
+            .encode()
+            .map_err(|it| SaveError::Failed(it.to_string()))?;
         (self.form.join)(state, bytes).map(Some)
     }
 
     fn set(&self, hold: Option<SavedHold>) {
-        let last = std::mem::replace(&mut *self.saved.lock(), hold);
-        match (last, hold) {
-            (None, Some(_)) if !Mutation::HoldsNothing.is_planted() => self.actors.begin(),
-            (Some(_), None) => self.actors.end(self.clock.guess().into()),
+        let is_held = hold.is_some();
+        let was_held = std::mem::replace(&mut *self.saved.lock(), hold).is_some();
+        match (was_held, is_held) {
+            (false, true) if !Mutation::HoldsNothing.is_planted() => self.actors.begin(),
+            (true, false) => self.actors.end(self.clock.guess().into()),
             _ => return,
         }
-        let detail = hold.map(|_| String::new());
+        let detail = is_held.then(String::new);
         self.problems
             .table()
             .set(ActorProblem::RestoreHold, "", detail);
@@ -153,7 +204,13 @@ impl LeaseStore {
         &self,
         run: u64,
     ) -> Result<Option<RwLockReadGuard<'_, ()>>, SaveError> {
-        let is_own = || self.hold.saved.lock().is_some_and(|it| it.run == run);
+        let is_own = || {
+            self.hold
+                .saved
+                .lock()
+                .as_ref()
+                .is_some_and(|it| it.run == run)
+        };
         if !is_own() {
             // A new holder of the lease may not have loaded its state yet. This call loads the
             // state and its hold, and changes nothing.
@@ -178,12 +235,35 @@ impl LeaseStore {
         // Load first. If the outcome of an earlier change's save is unknown, the load decides
         // whether that change has happened (L31).
         let state = hold.note_load(self.load_whole().await?);
-        let before = *hold.saved.lock();
-        let after = decide(before);
+        let before = hold.saved.lock().clone();
+        let after = decide(before.clone());
         if after != before {
-            self.save_whole(hold.join(state, after)?).await?;
-            hold.set(after);
+            self.save_whole(hold.join(state, after.as_ref())?).await?;
+            hold.set(after.clone());
         }
         Ok([before, after])
+    }
+}
+
+#[cfg(all(test, feature = "admin"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hold_with_replaced_keys_begins_with_the_bytes_of_one_without() {
+        let plain = SavedHold {
+            run: 7,
+            is_total: true,
+            ..SavedHold::default()
+        };
+        let replacing = SavedHold {
+            replaced: Some(ReplacedKeys::new(&["ann".to_owned()])),
+            ..plain.clone()
+        };
+        for hold in [plain, replacing] {
+            let bytes = hold.encode().expect("it is encoded");
+            assert_eq!(bytes[..3], [7, 1, 0]);
+            assert!(SavedHold::decode(&bytes) == Ok(hold));
+        }
     }
 }

@@ -37,9 +37,9 @@ pub(crate) use any_singleton::SingletonRedirector;
 pub(crate) use backup_snapshot::KEPT_BYTES_MAX;
 pub(crate) use backup_snapshot::{BackupSnapshot, BackupSnapshots};
 pub(crate) use held_data::{BackupSource, HeldData, KeyResult, RestoreTarget, is_vacant_for};
+pub(crate) use hold::{HoldForm, LeaseHold, SplitState};
 #[cfg(feature = "admin")]
-pub(crate) use hold::SavedHold;
-pub(crate) use hold::{HoldForm, SplitState};
+pub(crate) use hold::{ReplacedKeys, SavedHold};
 #[cfg(feature = "admin")]
 pub(crate) use host::NOT_RUNNING;
 pub(crate) use host::{

@@ -213,6 +213,10 @@ impl StateStore for LeaseStore {
         Some(&self.hold.actors)
     }
 
+    fn is_being_replaced(&self) -> bool {
+        self.hold.replaces("")
+    }
+
     fn abandon(&self) {
         self.cell.end();
     }

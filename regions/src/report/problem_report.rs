@@ -124,7 +124,7 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
             "{actor} cannot be stopped or moved, because a handler does not end; if the handler never returns, kill this node's process"
         ),
         ActorProblem::RestoreHold => format!(
-            "a restore holds the durable messages and reminders of {name} back; if its command has ended, run it again, or use `quorate restore --abandon`"
+            "a restore holds the durable messages and reminders of {name} back, and refuses changes of the actors that it replaces; if its command has ended, run it again, or use `quorate restore --abandon`"
         ),
         ActorProblem::Overloaded => format!(
             "{name} is overloaded here, and has refused calls with Busy within the last minute; check the processor, the store and the slowest handlers, or send less"

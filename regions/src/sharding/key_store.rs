@@ -12,7 +12,7 @@ use quorate::host::{
 };
 use tokio::sync::oneshot;
 
-use crate::hosting::LeaseStore;
+use crate::hosting::{LeaseHold, LeaseStore};
 use crate::lease::{STATE_BYTES_MAX, State};
 use crate::mutations::Mutation;
 use crate::persistence::{KeyIndexes, LastRecord, RunningKey, ShardRecords, record_of, stored};
@@ -24,7 +24,7 @@ use crate::sharding::observed::Observed;
 pub(crate) struct KeyStore {
     shared: Arc<Shared>,
     clock: Arc<dyn WallClock>,
-    hold: RestoreHold,
+    hold: Arc<LeaseHold>,
     /// Ends the actor's lease if the actor drops a save before its result is known.
     validity: Arc<KeyValidity>,
     is_keyed: bool,
@@ -103,7 +103,7 @@ impl KeyStore {
         Self {
             shared,
             clock: shard.clock(),
-            hold: shard.hold.actors.clone(),
+            hold: Arc::clone(&shard.hold),
             validity,
             is_keyed,
             indexes,
@@ -242,7 +242,11 @@ impl StateStore for KeyStore {
     }
 
     fn restore_hold(&self) -> Option<&RestoreHold> {
-        Some(&self.hold)
+        Some(&self.hold.actors)
+    }
+
+    fn is_being_replaced(&self) -> bool {
+        self.hold.replaces(&self.shared.key)
     }
 
     fn abandon(&self) {

@@ -124,11 +124,11 @@ impl AnyContext<'_> {
         state: StoredState,
     ) -> Result<Option<Staged>, SaveError> {
         let durable = self.durable().ok_or_else(no_store)?;
-        let fits = durable.check_size(&state);
+        let allowed = (durable.check_size(&state)).and(durable.check_not_replaced());
         let defers = durable.turn().facts.delivery.is_saved_message()
             && !ActorMutation::WritesCheckpointOfMessage.is_planted();
         let autosave = durable.autosave();
-        fits.map_err(|error| autosave.staged.refuse(error))?;
+        allowed.map_err(|error| autosave.staged.refuse(error))?;
         if !defers {
             autosave.turn.checkpoint = Some(Checkpoint::Written);
             let mut staged = take(&mut autosave.staged);

@@ -31,6 +31,7 @@ pub(crate) use self::staged::Staged;
 pub(crate) use self::start::Loader;
 pub use self::turns::note_shared_hook;
 pub(super) use self::turns::{in_gate, run_message};
+use super::parts::Durable;
 use super::saving::no_store;
 use crate::actor::context::AnyContext;
 use crate::actor::{Actor, outputs};
@@ -81,15 +82,21 @@ pub(crate) struct Autosave {
 pub(super) struct OpenTurn {
     /// Whether the method takes `&mut self`.
     is_mut: bool,
-    /// Whether the turn saves a missing state even if it changes nothing. Only a call does, and a
-    /// cast unless the actor has just forgotten its state, because all others may be left over.
-    is_request: bool,
+    request: Option<RequestKind>,
     /// Whether the method has returned an `Err`, or has sent one to its port.
     pub(super) has_error: bool,
     has_left_early: bool,
     /// `None` in an `#[init]`, where the field does not exist yet.
     field_address: Option<usize>,
     pub(super) checkpoint: Option<Checkpoint>,
+}
+
+/// A message whose turn saves a missing state even if it changes nothing. Only a call does, and a
+/// cast unless the actor has just forgotten its state, because all others may be left over.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RequestKind {
+    Call,
+    Cast,
 }
 
 /// The origin of the value to which an undo returns the field. The actor's record, which is its
@@ -120,6 +127,21 @@ impl Autosave {
     /// saved data. An undo does not reach those, so the `#[init]` must run again (G17).
     pub(super) fn may_have_changed_derived(&self) -> bool {
         self.turn.is_mut && self.init_sees_state && self.has_other_fields
+    }
+}
+
+impl Durable {
+    /// Refuses the changes of a call while a restore replaces the actor. The caller would otherwise
+    /// get a confirmation for changes that are then overwritten, and that no undo file has (B13).
+    fn check_not_replaced(&mut self) -> Result<(), SaveError> {
+        if self.autosave().turn.request == Some(RequestKind::Call)
+            && self.record().store().is_being_replaced()
+            && !ActorMutation::SavesCallsUnderHold.is_planted()
+        {
+            let why = "a restore is replacing this actor; repeat the call when it has ended";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
+        Ok(())
     }
 }
 
@@ -171,7 +193,8 @@ impl AnyContext<'_> {
             return changes;
         };
         let autosave = durable.autosave();
-        let (is_unsaved, is_request) = (autosave.has_unsaved_start, autosave.turn.is_request);
+        let is_unsaved = autosave.has_unsaved_start;
+        let is_request = autosave.turn.request.is_some();
         if is_unsaved
             && !ActorMutation::OmitsStart.is_planted()
             && Change::last_state(&changes).is_none()

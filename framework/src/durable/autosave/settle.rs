@@ -103,6 +103,7 @@ impl AnyContext<'_> {
         };
         state.as_ref().map_or(Ok(()), |it| durable.check_size(it))?;
         if state.is_some() || !durable.staged().is_empty() {
+            durable.check_not_replaced()?;
             (durable.turn_mut().facts.save).get_or_insert(LastSave::InFlight);
         }
         let done =
@@ -122,7 +123,7 @@ impl AnyContext<'_> {
             return Ok(None);
         };
         let turn = &durable.autosave().turn;
-        let (is_request, has_left_early) = (turn.is_request, turn.has_left_early);
+        let (is_request, has_left_early) = (turn.request.is_some(), turn.has_left_early);
         let field = field.filter(|_| turn.is_mut);
         let now = field.map(|it| it.encode(durable.record().state()).ok_or_else(unencodable));
         let now = now.transpose()?;

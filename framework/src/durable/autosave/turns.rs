@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 
 use super::settle::settle;
-use super::{FieldOrigin, OpenTurn};
+use super::{FieldOrigin, OpenTurn, RequestKind};
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::handler::Hook;
 use crate::actor::request::{CallError, Failure};
@@ -165,8 +165,11 @@ async fn run(actor: &mut dyn AnyActor, cause: Cause) {
     match cause {
         Cause::Call | Cause::Cast => {
             let has_forgotten = actor.cx().durable().is_some_and(|it| it.has_forgotten);
-            let is_request = matches!(cause, Cause::Call) || !has_forgotten;
-            in_gate(actor, is_mut, |it| PooledFuture::new(plain(it, is_request))).await;
+            let request = match cause {
+                Cause::Call => Some(RequestKind::Call),
+                _ => (!has_forgotten).then_some(RequestKind::Cast),
+            };
+            in_gate(actor, is_mut, |it| PooledFuture::new(plain(it, request))).await;
         }
         Cause::Attempt(call) => {
             in_gate(actor, is_mut, |it| PooledFuture::new(once::serve(it, call))).await;
@@ -197,16 +200,18 @@ pub(in crate::durable) async fn in_gate(
     }
 }
 
-/// Runs the method of the actor's message, and then stages its changes or undoes them. See
-/// [`OpenTurn::is_request`].
-pub(in crate::durable) async fn run_message(actor: &mut dyn AnyActor, is_request: bool) {
+/// Runs the method of the actor's message, and then stages its changes or undoes them.
+pub(in crate::durable) async fn run_message(
+    actor: &mut dyn AnyActor,
+    request: Option<RequestKind>,
+) {
     let is_mut = actor.kind().is_mut;
-    open_turn(actor, is_mut, is_request);
+    open_turn(actor, is_mut, request);
     actor.cx().note_if_repeated();
     if actor.cx().is_absent() {
         match actor.create().await {
             // The turn can only now learn the address of the field.
-            Ok(()) => open_turn(actor, is_mut, is_request),
+            Ok(()) => open_turn(actor, is_mut, request),
             Err(reason) => {
                 actor.stop_with(reason.clone());
                 actor.skip(Failure::Lost(CallError::Exited(reason)));
@@ -219,20 +224,20 @@ pub(in crate::durable) async fn run_message(actor: &mut dyn AnyActor, is_request
     settle(actor);
 }
 
-fn open_turn(actor: &mut dyn AnyActor, is_mut: bool, is_request: bool) {
+fn open_turn(actor: &mut dyn AnyActor, is_mut: bool, request: Option<RequestKind>) {
     let (field, mut cx) = actor.parts();
     if let Some(autosave) = cx.autosave() {
         autosave.turn = OpenTurn {
             is_mut,
-            is_request,
+            request,
             field_address: field.map(|it| it.address()),
             ..OpenTurn::default()
         };
     }
 }
 
-async fn plain(actor: &mut dyn AnyActor, is_request: bool) {
-    run_message(actor, is_request).await;
+async fn plain(actor: &mut dyn AnyActor, request: Option<RequestKind>) {
+    run_message(actor, request).await;
     // The error can be ignored here, because the gate reports a failed write to the callers.
     drop(actor.cx().write_turn().await);
 }
@@ -259,7 +264,7 @@ async fn serve_hook(actor: &mut dyn AnyActor, hook: Hook) {
 }
 
 async fn run_hook(actor: &mut dyn AnyActor, hook: Hook) {
-    open_turn(actor, true, false);
+    open_turn(actor, true, None);
     actor.begin_hook(hook).await;
     let mut refusal = settle(actor);
     if actor.cx().durable().is_some() {

@@ -18,7 +18,7 @@ use crate::actor::request::reply::{Answerer, Port, RemotePort, ReplyPort};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::{Actor, outputs};
 use crate::durable::any_actor::AnyActor;
-use crate::durable::autosave::run_message;
+use crate::durable::autosave::{RequestKind, run_message};
 use crate::durable::turn::{DeliveryKind, LastWrite, TurnAnswer};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
@@ -314,7 +314,8 @@ pub(in crate::durable) async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDe
             address.say_not_found(cx);
         }
     } else if !call.is_release() {
-        let has_sent = outputs::has_sent(run_message(actor, !call.is_durable())).await;
+        let request = (!call.is_durable()).then_some(RequestKind::Call);
+        let has_sent = outputs::has_sent(run_message(actor, request)).await;
         if let Some(turn) = actor.cx().turn().filter(|_| !call.is_durable()) {
             turn.facts.may_be_retried = turn.asks_for_retry && !has_sent;
         }

@@ -288,7 +288,7 @@ async fn handle(actor: &mut dyn AnyActor, message: &SavedMessage) -> bool {
     let is_mut = actor.kind().is_mut;
     let turn = in_gate(actor, is_mut, |actor| {
         PooledFuture::new(async move {
-            run_message(actor, false).await;
+            run_message(actor, None).await;
             drop(actor.cx().write_turn().await);
         })
     });

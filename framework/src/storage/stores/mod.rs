@@ -123,6 +123,12 @@ pub trait StateStore: Send + Sync + 'static {
         None
     }
 
+    /// Returns whether a restore holds this actor in order to overwrite it.
+    #[doc(hidden)]
+    fn is_being_replaced(&self) -> bool {
+        false
+    }
+
     /// Notes why a durable message of the actor does not arrive; `None` when that is over. Returns
     /// whether the store tells the operator. Otherwise the problem is logged.
     #[doc(hidden)]

@@ -1,8 +1,8 @@
 //! `quorate restore`. It checks the file, begins the hold, writes the undo file, replaces actors,
 //! prunes the keys that the backup lacks, and ends the hold.
 //!
-//! The *hold* keeps durable messages and reminders back. The *undo file* is a backup of the data
-//! that the restore may change.
+//! The *hold* keeps durable messages and reminders back, and refuses the calls that would change a
+//! replaced actor. The *undo file* is a backup of the data that the restore may change.
 //!
 //! - `plan`: checks the file and the cluster before the first write (B6, B8, B10 to B12).
 //! - `types`: asks whether the nodes' program can decode each value. `present` lists the keys that
@@ -99,7 +99,11 @@ impl RestorePlan {
             "durable messages and reminders of {} wait until the restore ends",
             self.target_names()
         ));
-        if let Some(busy) = hold.begin(&self.scope, self.is_total()).await? {
+        let replaces = self.arguments.replace;
+        if replaces {
+            printer.line("calls cannot change the replaced actors until then");
+        }
+        if let Some(busy) = hold.begin(&self.scope, replaces, self.is_total()).await? {
             printer.line(format_args!(
                 "warning: {busy} is still busy, and may change other actors after they are restored"
             ));

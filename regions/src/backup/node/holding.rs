@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{NodeBackups, OwnRegion};
 use crate::backup::protocol::{BackupError, HoldReport, ItemWrite, Part, WriteReport};
-use crate::hosting::{HeldData, HoldForm, KILL_AFTER, SavedHold};
+use crate::hosting::{HeldData, HoldForm, KILL_AFTER, ReplacedKeys, SavedHold};
 use crate::persistence::{Marker, stored};
 
 /// The time between two looks at the handlers that were running when a hold began.
@@ -37,15 +37,17 @@ impl NodeBackups {
         run: u64,
         part: &Part,
         is_total: bool,
+        replaced: Option<ReplacedKeys>,
     ) -> Result<HoldReport, BackupError> {
         self.check_allowed()?;
         let data = self.held(part)?;
         let decide = |present: Option<SavedHold>| match present {
-            Some(it) if it.run == run || (it.is_total && !is_total) => present,
+            Some(it) if it.run == run || (it.is_total && !is_total) => Some(it),
             _ => Some(SavedHold {
                 run,
                 is_total,
                 is_inherited: present.is_some(),
+                replaced,
             }),
         };
         let [_, hold] = data.state.change_hold(decide).await?;

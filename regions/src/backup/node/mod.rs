@@ -34,7 +34,7 @@ use crate::access::{AuditEntry, AuditResult, Principal};
 use crate::config::{Config, ConfinedNames};
 use crate::format;
 use crate::format::FormatVersion;
-use crate::hosting::{HeldData, KEPT_BYTES_MAX, SingletonHost};
+use crate::hosting::{HeldData, KEPT_BYTES_MAX, ReplacedKeys, SingletonHost};
 use crate::id::{ResourceId, name_of};
 use crate::journal::NodeJournal;
 use crate::lease::RegionSet;
@@ -254,7 +254,15 @@ impl NodeBackups {
             )),
             BackupRequest::Holds => encoded(self.holds(node)),
             BackupRequest::Hold { part, is_total } => {
-                encoded(self.hold(run, &part, is_total).await)
+                encoded(self.hold(run, &part, is_total, None).await)
+            }
+            BackupRequest::ReplacingHold {
+                part,
+                is_total,
+                keys,
+            } => {
+                let replaced = Some(ReplacedKeys::new(&keys));
+                encoded(self.hold(run, &part, is_total, replaced).await)
             }
             BackupRequest::Write(part, items) => encoded(self.write_held(run, part, items).await),
             BackupRequest::EndHold { part, abandons } => {

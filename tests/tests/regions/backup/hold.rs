@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use quorate::host::ActorMutation;
 use quorate::testing::Simulation;
+use quorate_protocol::id::shard_of;
 use quorate_protocol::mutations::Mutation;
 use tests::simulate;
 use tokio::time::{Instant, sleep};
@@ -53,7 +54,7 @@ async fn interrupted_restore(kind: usize) {
     add(&held, 0).await;
     let epoch = held.epoch().await;
     world.run("backup a.jsonl").await.unwrap();
-    let restore = format!("restore a.jsonl --name {name} --replace --undo u.jsonl");
+    let restore = format!("restore a.jsonl --name {name} --undo u.jsonl");
     drop(world.begin_backup(&restore).await);
     assert_eq!(held.epoch().await, epoch);
 
@@ -97,6 +98,52 @@ fn the_hold_of_keyed_actors_outlasts_its_command_and_its_holder_until_it_is_aban
 #[ignore = "slow: .ci/run scenarios"]
 fn the_hold_of_children_outlasts_its_command_and_its_holder_until_it_is_abandoned() {
     simulate(async || interrupted_restore(2).await);
+}
+
+/// Stops a restore in its undo file, and calls the actor that it is going to replace.
+async fn call_during_a_restore(kind: usize, keys: &str) {
+    let world = World::alone(all_kinds).await;
+    world.start_job("job", 0).await;
+    let name = ["till", "carts", "jobs"][kind];
+    let actor = || world.each_kind()[kind].clone();
+    add(&actor(), 0).await;
+    world.run("backup a.jsonl").await.unwrap();
+    add(&actor(), 1).await;
+    let restore = |undo| format!("restore a.jsonl --name {name}{keys} --replace --undo {undo}");
+    drop(world.begin_backup(&restore("u.jsonl")).await);
+
+    for has_moved in [false, true] {
+        if has_moved {
+            world.node().restart().await.unwrap();
+        }
+        assert_eq!(items(&actor()).await, [0, 1]);
+        let plain = actor().add(2).await;
+        let once = actor().add(2).once("request").await;
+        for answer in [plain, once] {
+            let refusal = answer.expect_err("a save is confirmed that the undo file lacks");
+            assert!(refusal.to_string().contains("a restore"), "{refusal}");
+        }
+    }
+    if !keys.is_empty() {
+        let mut others = (0..).map(|it| format!("other-{it}"));
+        let neighbour = others.find(|it| shard_of(it) == shard_of("ann")).unwrap();
+        assert_eq!(world.cart(&neighbour).add(3).await, Ok(Ok(1)));
+    }
+    world.run(&restore("v.jsonl")).await.unwrap();
+    assert_eq!(actor().add(2).once("request").await, Ok(Ok(2)));
+}
+
+#[test]
+fn a_call_cannot_change_a_key_while_a_restore_replaces_it_but_can_change_its_neighbour() {
+    simulate(async || call_during_a_restore(1, " --key ann").await);
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_call_changes_no_actor_of_a_name_that_a_restore_replaces() {
+    for kind in 0..3 {
+        simulate(async || call_during_a_restore(kind, "").await);
+    }
 }
 
 async fn exact_backup_during_a_restore() {
@@ -181,7 +228,7 @@ fn only_a_finished_restore_of_the_same_extent_ends_the_hold_of_an_interrupted_on
         world
             .refuses("restore a.jsonl --name carts --key ann", "finish that one")
             .await;
-        ann.plan(2, SECOND).await.unwrap();
+        ann.plan(2, SECOND).cast().unwrap();
         sleep(5 * SECOND).await;
         assert_eq!(items(&ann).await, [1]);
 
@@ -217,6 +264,8 @@ finds! {
         ActorMutation::AcceptsUnderHold, interrupted_restore(1), "a held actor has changed";
     finds_a_reminder_under_the_hold:
         ActorMutation::RemindsUnderHold, interrupted_restore(1), "a held actor has changed";
+    finds_a_confirmed_save_that_a_restore_overwrites:
+        ActorMutation::SavesCallsUnderHold, call_during_a_restore(1, ""), "the undo file lacks";
     finds_a_hold_that_is_not_saved:
         Mutation::SavesNoHold, interrupted_restore(1), "a held actor has changed";
     finds_an_attempt_from_before_the_hold:

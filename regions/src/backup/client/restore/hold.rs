@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use crate::backup::client::arguments::Selection;
 use crate::backup::client::holders::{ClusterData, Holders, SURVEY_TIMEOUT};
 use crate::backup::client::take::jobs;
+use crate::backup::client::upgrade;
 use crate::backup::format::lines::FileHeader;
 use crate::backup::protocol::{BackupError, BackupRequest, BusyActor, HoldReport, Part};
 use crate::terminal::Printer;
@@ -50,11 +51,25 @@ impl<'a> CommandHold<'a> {
     pub(super) async fn begin(
         &mut self,
         scope: &FileHeader,
+        replaces: bool,
         is_total: bool,
     ) -> Result<BusyActor, String> {
-        let parts = jobs(scope).into_iter().rev().map(|(part, _)| part);
-        let request = |part| BackupRequest::Hold { part, is_total };
-        let (reports, outcome) = ask_each(self.holders, parts.collect(), request).await;
+        let requests = jobs(scope).into_iter().rev().map(|(part, keys)| {
+            let asked = part.clone();
+            if replaces {
+                (
+                    asked,
+                    BackupRequest::ReplacingHold {
+                        part,
+                        is_total,
+                        keys,
+                    },
+                )
+            } else {
+                (asked, BackupRequest::Hold { part, is_total })
+            }
+        });
+        let (reports, outcome) = ask_each(self.holders, requests.collect()).await;
         (self.is_in_doubt, self.earliest_end) = (outcome.is_err(), Instant::now() + HOLD_MIN);
         let mut any_busy = None;
         for (part, HoldReport { is_inherited, busy }) in reports {
@@ -141,8 +156,9 @@ async fn end_all(
     parts: Vec<Part>,
     abandons: bool,
 ) -> Result<BTreeSet<String>, String> {
-    let request = |part| BackupRequest::EndHold { part, abandons };
-    let (answers, outcome) = ask_each::<bool>(holders, parts, request).await;
+    let request = |part: Part| (part.clone(), BackupRequest::EndHold { part, abandons });
+    let requests = parts.into_iter().map(request).collect();
+    let (answers, outcome) = ask_each::<bool>(holders, requests).await;
     let ended = answers.into_iter().filter(|(_, has_ended)| *has_ended);
     outcome.map(|()| ended.map(|(part, _)| part.name).collect())
 }
@@ -151,13 +167,11 @@ async fn end_all(
 /// failure.
 async fn ask_each<T: DeserializeOwned>(
     holders: &Holders,
-    parts: Vec<Part>,
-    request: impl Fn(Part) -> BackupRequest,
+    requests: Vec<(Part, BackupRequest)>,
 ) -> (Vec<(Part, T)>, Result<(), String>) {
     let mut asked = Vec::new();
-    for part in parts {
-        let request = request(part.clone());
-        asked.push(async move { (holders.ask(&part, &request).await, part) });
+    for (part, request) in requests {
+        asked.push(async move { (upgrade::ask_for_hold(holders, &part, request).await, part) });
     }
     let mut asked = stream::iter(asked).buffer_unordered(REQUESTS_MAX);
     let (mut answers, mut outcome) = (Vec::new(), Ok(()));

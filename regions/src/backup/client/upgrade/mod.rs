@@ -1,12 +1,14 @@
 //! Nodes of 0.1.4 keep no journal for a backup. Beside them, the command pauses the cluster, so
-//! that all holders take (*mark*) their snapshots at one moment (B17). The next release deletes
-//! this folder, which also declares the option `--pause-limit`.
+//! that all holders take (*mark*) their snapshots at one moment (B17). Nor can they refuse calls
+//! for a restore. The next release deletes this folder, which also declares the option
+//! `--pause-limit`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
+use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::arguments::BackupArguments;
@@ -124,6 +126,26 @@ impl MarkedMoment {
         if let Some(holder) = holders.last_known(part) {
             drop(timeout(SURVEY_TIMEOUT, holder.ask::<()>(request)).await);
         }
+    }
+}
+
+/// Sends a request that begins or ends a hold. A holder of 0.1.4 gets the plain hold instead of one
+/// that refuses calls.
+pub(super) async fn ask_for_hold<T: DeserializeOwned>(
+    holders: &Holders,
+    part: &Part,
+    request: BackupRequest,
+) -> Result<T, String> {
+    match (holders.ask(part, &request).await, request) {
+        (Err(why), BackupRequest::ReplacingHold { part, is_total, .. })
+            if why.ends_with("has an earlier release than this command") =>
+        {
+            let asked = part.clone();
+            holders
+                .ask(&asked, &BackupRequest::Hold { part, is_total })
+                .await
+        }
+        (answer, _) => answer,
     }
 }
 
