@@ -251,7 +251,7 @@ async fn restored() -> Outcome {
     command(node, &format!("backup --any-moment {file}")).await;
     assert_eq!(read(node, "bob").await?, [(60, Said::End(60))]);
     node.keyed(WRITERS).forget("bob").await?;
-    let restore = format!("restore {file} --all --replace --prune --undo {file}.undo");
+    let restore = format!("restore {file} --all --replace --prune --any-moment --undo {file}.undo");
     command(node, &restore).await;
     for (writer, words) in texts {
         assert_eq!(read_from(node, &writer).await?, [(words, Said::End(words))]);

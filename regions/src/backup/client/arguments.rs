@@ -103,6 +103,9 @@ pub(crate) struct RestoreArguments {
     /// Say what becomes of the durable messages that were unsent at the time of the backup
     #[arg(long)]
     pub(super) unsent: Option<PendingWork>,
+    /// Accept a file that has each actor at a moment of its own
+    #[arg(long)]
+    pub(super) any_moment: bool,
     /// Also restore values that the program of the nodes cannot read
     #[arg(long)]
     pub(super) force: bool,
@@ -118,7 +121,7 @@ pub(crate) struct RestoreArguments {
     /// Give an interrupted restore up, and let its names send and accept messages again
     #[arg(long, conflicts_with_all = [
         "file", "at", "keys", "replace", "undo", "regions", "rename", "overdue", "drop_reminder",
-        "unsent", "force", "dry_run",
+        "unsent", "any_moment", "force", "dry_run",
     ])]
     pub(super) abandon: bool,
 }

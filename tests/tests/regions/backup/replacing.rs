@@ -102,7 +102,7 @@ fn a_pruning_restore_is_taken_back_by_its_undo_file_and_leaves_no_old_rows() {
 
         world
             .prints(
-                &format!("restore u.jsonl {options} v.jsonl"),
+                &format!("restore u.jsonl {options} v.jsonl --any-moment"),
                 "restored 5 actors\ndeleted 0 actors",
             )
             .await;

@@ -124,6 +124,10 @@ fn a_restore_that_replaces_less_than_all_of_one_moment_warns_of_exchanged_messag
         }
         world.run("backup a.jsonl --exact").await.unwrap();
         world.run("backup b.jsonl --any-moment").await.unwrap();
+        let unasked = "restore b.jsonl --all --prune --replace --undo u.jsonl";
+        world
+            .refuses(unasked, "accept that with --any-moment")
+            .await;
         for (options, cause) in [
             ("a.jsonl --name carts --key ann", "other keys or names keep"),
             (
@@ -131,7 +135,10 @@ fn a_restore_that_replaces_less_than_all_of_one_moment_warns_of_exchanged_messag
                 "other keys or names keep",
             ),
             ("a.jsonl --name carts --prune", "global/till keeps"),
-            ("b.jsonl --all --prune", "each actor at another moment"),
+            (
+                "b.jsonl --all --prune --any-moment",
+                "each actor at another moment",
+            ),
         ] {
             let restore = format!("restore {options} --replace --undo u.jsonl --dry-run");
             let printed = world.run(&restore).await.unwrap();

@@ -135,6 +135,7 @@ impl RestorePlan {
         let ended_confinements = plan.check_confinement(&holders.config)?;
         plan.check_places(&holders.config, &served, &namesakes)?;
         plan.check_epochs(printer)?;
+        plan.check_moment()?;
         plan.check_pending_work(&survey)?;
         plan.check_present(holders, &namesakes, missing).await?;
         if !plan.arguments.force {
@@ -276,6 +277,17 @@ impl RestorePlan {
                 return Err(why);
             }
             printer.line(format_args!("warning: {why}"));
+        }
+        Ok(())
+    }
+
+    /// Refuses to take whole names back to a state that they may never have had together. The
+    /// operator who restores a file need not be the one who chose `--any-moment` for it.
+    fn check_moment(&self) -> Result<(), String> {
+        let takes_names_back = self.arguments.all || self.is_total();
+        let has_several_moments = !self.header.exact && self.index.contents.actors() > 1;
+        if takes_names_back && has_several_moments && !self.arguments.any_moment {
+            return Err("the backup has each actor at a moment of its own, so it may have only one half of a payment, and durable messages may be lost or run twice; restore a backup of one moment, or accept that with --any-moment".to_owned());
         }
         Ok(())
     }
