@@ -7,9 +7,9 @@
 //! ```
 //!
 //! The names between the arrows are the modules that the input passes through. `build` produces the
-//! types of `model`. Four modules help: `names` derives the names of variants, `self_type`
-//! replaces `Self`, `encoding` chooses how arguments and replies are encoded, and `early_exit`
-//! guards the bodies that have a `?`.
+//! types of `model`. Five modules help: `names` derives the names of variants, `self_type`
+//! replaces `Self`, `encoding` chooses how arguments and replies are encoded, `early_exit` guards
+//! the bodies that have a `?`, and `staging` finds those that stage a change.
 
 mod build;
 mod early_exit;
@@ -22,6 +22,7 @@ mod policy;
 pub(crate) mod policy_keys;
 mod saved_state;
 mod self_type;
+mod staging;
 mod upgrade;
 mod validate;
 

@@ -45,7 +45,7 @@ pub(super) fn hold_message<A: Actor>(
         return Err(CastError::Unencodable(message));
     }
     let envelope = A::from_message(message);
-    let is_change = A::IS_AUTOSAVED && A::kind(&envelope).is_mut;
+    let is_change = A::kind(&envelope).changes::<A>();
     hold(
         pipeline,
         to,

@@ -246,7 +246,7 @@ pub(crate) fn immediate() {
 
 /// Returns whether a method may change the saved state of its actor.
 pub(crate) const fn changes_state<M: Method>() -> bool {
-    M::KIND.is_mut && <M::Actor as Actor>::IS_AUTOSAVED
+    M::KIND.changes::<M::Actor>()
 }
 
 /// Returns the name of a method, if the method [may change a saved state](changes_state).

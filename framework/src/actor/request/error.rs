@@ -91,8 +91,8 @@ pub enum CallError {
     #[error("an actor called itself")]
     SelfCall,
     /// A method with `&mut self` of an autosaved actor, or any method that has staged a change, has
-    /// called a method with `&mut self` of an autosaved actor. The change of the called actor would
-    /// outlast an undo of the caller's turn. Not sent.
+    /// called a method that takes `&mut self` of an autosaved actor, or that stages a change. That
+    /// change would outlast an undo of the caller's turn. Not sent.
     ///
     /// Any call gets this error if the turn has cast such a method to the called actor before,
     /// because the call must not overtake that cast.

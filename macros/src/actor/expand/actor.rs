@@ -5,8 +5,8 @@ use proc_macro2::TokenStream;
 use quote::{ToTokens as _, quote, quote_spanned};
 use syn::ext::IdentExt;
 
-use super::super::early_exit;
 use super::super::model::{Actor, Hook, Message, ParamKind};
+use super::super::{early_exit, staging};
 use super::checks::context_argument;
 use super::generics::{applied, declared, envelope_type, marker_arm};
 use super::{cfgs, envelope_ident, method, start, tuple, values, variant_with, where_send};
@@ -189,7 +189,10 @@ fn kinds(actor: &Actor) -> TokenStream {
         let (cfgs, variant, kind) = (cfgs(message), &message.variant, kind(actor, message));
         quote!(#cfgs #envelope::#variant { .. } => #kind,)
     });
+    let stages = actor.messages.iter().any(staging::stages);
     quote! {
+        const HAS_STAGING_METHOD: bool = #stages;
+
         #[inline]
         fn kind(__envelope: &#envelope_type) -> ::quorate::__private::MethodKind {
             match *__envelope { #(#arms)* #marker }
@@ -200,11 +203,12 @@ fn kinds(actor: &Actor) -> TokenStream {
 /// Generates the `MethodKind` of a method.
 pub(super) fn kind(actor: &Actor, message: &Message) -> TokenStream {
     let (is_mut, may_stage) = (message.is_mut(), message.may_stage());
+    let stages = staging::stages(message);
     let (ty, mut needs_state) = (&actor.ty, quote!(false));
     if actor.may_need_state(message) {
         needs_state = quote!(<#ty as ::quorate::Actor>::HAS_CREATE);
     }
-    quote!(::quorate::__private::MethodKind { is_mut: #is_mut, may_stage: #may_stage, needs_state: #needs_state })
+    quote!(::quorate::__private::MethodKind { is_mut: #is_mut, may_stage: #may_stage, stages: #stages, needs_state: #needs_state })
 }
 
 pub(super) fn is_async(message: &Message) -> bool {

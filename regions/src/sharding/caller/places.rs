@@ -170,9 +170,9 @@ impl<T: Clone> Places<T> {
         })
     }
 
-    /// Lets a global actor leave out the region of a regional singleton without saved state.
+    /// Lets a global actor leave out the region of a regional singleton that saves nothing.
     pub(crate) fn of_singleton<A: Actor>(mut self) -> Self {
-        self.is_stateless = !A::IS_AUTOSAVED;
+        self.is_stateless = !A::IS_AUTOSAVED && !A::HAS_STAGING_METHOD;
         self
     }
 

@@ -107,6 +107,19 @@ impl Bank {
         Err(format!("{:?}", to.add(0, 1).await))
     }
 
+    /// Has another bank stage an entry, and then fails.
+    pub(crate) async fn delegate(&mut self, to: ActorRef<Bank>) -> Refusal {
+        Err(format!("{:?}", to.note_debit().await))
+    }
+
+    pub(crate) fn note_debit(&self, cx: &mut Context<Self>) {
+        cx.append(DEBITS, &1).stage();
+    }
+
+    pub(crate) fn debits(&self, cx: &mut Context<Self>) -> u64 {
+        cx.last_number(DEBITS)
+    }
+
     pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
@@ -152,6 +165,14 @@ async fn a_method_that_has_staged_a_change_changes_no_saved_actor_by_a_plain_cal
     let paid = from.book(to.clone()).await.unwrap().unwrap_err();
     assert!(paid.contains("UnsavedTurn"), "{paid}");
     assert_eq!(to.total().await, Ok(0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_called_method_that_stages_a_change_counts_as_changing_although_it_takes_a_shared_self() {
+    let [from, to] = banks(&System::new("test")).await;
+    let noted = from.delegate(to.clone()).await.unwrap().unwrap_err();
+    assert!(noted.contains("UnsavedTurn"), "{noted}");
+    assert_eq!(to.debits().await, Ok(0));
 }
 
 #[tokio::test(start_paused = true)]
