@@ -60,7 +60,16 @@ pub(crate) fn cast<M: Method>(to: &RawRef<M::Actor>, method: M) -> CastResult<M:
 
 /// As [`cast`], for a message of the public enum, which stays in this process.
 pub(crate) fn message<A: Actor>(to: &RawRef<A>, message: A::Message) -> CastResult<A> {
-    count::note();
+    // The method is not known here, and nobody casts a read.
+    count::note_request(
+        const {
+            if A::IS_AUTOSAVED {
+                Some(&(A::NAME, "send"))
+            } else {
+                None
+            }
+        },
+    );
     match running() {
         Some(pipeline) => casts::hold_message(&pipeline, to, message),
         None => to.send_message(message),
@@ -178,8 +187,8 @@ pub(crate) fn task(header: &HeaderRef) -> Permission {
 }
 
 /// Returns the permission for a delayed cast, which must not overtake the earlier casts to `to`.
-pub(crate) fn delayed_cast<A: Actor>(to: &RawRef<A>) -> Permission {
-    count::note();
+pub(crate) fn delayed_cast<M: Method>(to: &RawRef<M::Actor>) -> Permission {
+    count::note_request(const { changing_method::<M>() });
     running().map_or(Permission::GRANTED, |it| {
         Permission::behind_casts(&it, CastTarget::of(to))
     })

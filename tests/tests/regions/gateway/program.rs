@@ -224,6 +224,7 @@ async fn plainly(bank: System, _: User, _: String, way: String) -> Result<u64, H
     match way.as_str() {
         "call" => drop(treasury.pay("ann", 1).await),
         "cast" => drop(treasury.pay("ann", 1).cast()),
+        "later" => drop(treasury.pay("ann", 1).after(Duration::ZERO)),
         _ => drop(bank.workflows(LOANS).get("loan").start(1).await??),
     }
     Ok(treasury.total(None).await?)

@@ -192,7 +192,7 @@ fn an_error_says_whether_the_call_was_handled_and_keeps_its_secrets() {
 fn a_function_that_runs_for_each_repetition_makes_no_change_without_a_key() {
     simulate(async || {
         let (_cluster, ann) = one_node().await;
-        for way in [r#""call""#, r#""cast""#] {
+        for way in [r#""call""#, r#""cast""#, r#""later""#] {
             let answer = ann.post("/plainly", "a", way).await;
             assert_eq!(problem(answer), "500 internal maybe");
         }

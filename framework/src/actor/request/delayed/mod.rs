@@ -196,7 +196,7 @@ fn plan<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Duration) -> Delayed
         due,
         progress: Arc::clone(&progress),
     };
-    let permission = outputs::delayed_cast(to);
+    let permission = outputs::delayed_cast::<M>(to);
     let deliver = async move {
         let _work = work;
         if permission.wait().await.is_err() {
