@@ -36,7 +36,8 @@ pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::raw_ref::RawRef;
 pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
-    ActorWire, IncomingMethod, Method, MethodKind, MethodWire, OlderArguments, Request,
+    ActorWire, IncomingMethod, Method, MethodKind, MethodVisibility, MethodWire, OlderArguments,
+    Request,
 };
 pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start::start_error::{SpecProblem, StartError};

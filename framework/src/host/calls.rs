@@ -92,7 +92,7 @@ pub fn methods_of(system: &System, name: &RefName, only_pub: bool) -> Vec<OwnMet
         return Vec::new();
     };
     let mut methods = (interface.methods)();
-    methods.retain(|it| !only_pub || !interface.private.contains(&it.id));
+    methods.retain(|it| !only_pub || !interface.is_private(it.id));
     methods
 }
 

@@ -72,7 +72,7 @@ impl ActorAccess<'_> {
         let (AccessKind::Call(id) | AccessKind::Cast(id)) = self.kind else {
             return false;
         };
-        self.interface.private.contains(&self.carried.unwrap_or(id))
+        self.interface.is_private(self.carried.unwrap_or(id))
     }
 }
 

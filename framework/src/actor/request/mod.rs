@@ -47,7 +47,9 @@ pub(crate) use self::error::Refusal;
 pub use self::error::{CallError, CastError};
 pub(crate) use self::failure::{Failure, with_refusal};
 pub use self::handler_error::HandlerError;
-pub use self::method::{ActorWire, IncomingMethod, Method, MethodKind, MethodWire, OlderArguments};
+pub use self::method::{
+    ActorWire, IncomingMethod, Method, MethodKind, MethodVisibility, MethodWire, OlderArguments,
+};
 pub(crate) use self::method::{Interface, stored_name};
 use crate::actor::Actor;
 use crate::actor::outputs;

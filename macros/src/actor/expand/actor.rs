@@ -2,7 +2,7 @@
 //! come from other nodes.
 
 use proc_macro2::TokenStream;
-use quote::{ToTokens as _, quote, quote_spanned};
+use quote::{quote, quote_spanned};
 use syn::ext::IdentExt;
 
 use super::super::model::{Actor, Hook, Message, ParamKind};
@@ -33,12 +33,10 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             .messages
             .iter()
             .map(|message| method::incoming(actor, message));
-        let private = (actor.messages.iter())
-            .filter(|it| is_private(it))
-            .map(|message| method::message_id(actor, message));
+        let visibilities = (actor.messages.iter()).map(|it| method::visibility(actor, it));
         quote!(::core::option::Option::Some(::quorate::__private::ActorWire {
             methods: &[#(#methods),*],
-            private: &[#(#private),*],
+            visibilities: &[#(#visibilities),*],
         }))
     };
     let names = actor
@@ -76,14 +74,6 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             #hooks
         }
     }
-}
-
-/// Returns whether clients are denied a method: it lacks a plain `pub`, or takes the answer of an
-/// effect, which only the actor's own node may give.
-fn is_private(message: &Message) -> bool {
-    let mut arguments = (message.params.iter()).filter(|it| !matches!(it.kind, ParamKind::Port(_)));
-    !matches!(message.vis, syn::Visibility::Public(_))
-        || arguments.any(|it| types::any_name(it.ty.to_token_stream(), &|it| it == "GaveUp"))
 }
 
 /// Generates `is_async`, `handle` for the async methods, and `handle_now` for the others.

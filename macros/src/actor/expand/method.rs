@@ -248,10 +248,19 @@ fn outgoing(actor: &Actor, name: &str) -> TokenStream {
     }
 }
 
-/// Generates the id of a message, as an entry of a list.
-pub(super) fn message_id(actor: &Actor, message: &Message) -> TokenStream {
+/// Generates the `MethodVisibility` of a message, as an entry of a list.
+pub(super) fn visibility(actor: &Actor, message: &Message) -> TokenStream {
     let (cfgs, ty, name) = (cfgs(message), &actor.ty, message.stored_name());
-    quote!(#cfgs ::quorate::__private::shape::message_id(<#ty as ::quorate::Actor>::NAME, #name))
+    let method = method_type(actor, message);
+    let is_pub = matches!(message.vis, syn::Visibility::Public(_));
+    quote! {
+        #cfgs
+        ::quorate::__private::MethodVisibility {
+            id: ::quorate::__private::shape::message_id(<#ty as ::quorate::Actor>::NAME, #name),
+            is_pub: #is_pub,
+            arguments: <<#method as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SCHEMAS,
+        }
+    }
 }
 
 /// Generates the receiver's side: an entry of the actor's table of messages.

@@ -54,6 +54,8 @@ static JOBS: Name<ClusterSupervisor<Purse, ()>> = Name::new("jobs");
 #[derive(Default)]
 struct Purse(#[autosaved] u64);
 
+type Payment = Result<u64, quorate::durable::GaveUp>;
+
 #[actor(name = "tests::Purse")]
 impl Purse {
     pub fn add(&mut self, cents: u64) -> u64 {
@@ -65,7 +67,7 @@ impl Purse {
         self.0 += 1_000;
     }
 
-    pub fn paid(&mut self, cents: Result<u64, quorate::durable::GaveUp>) {
+    pub fn paid(&mut self, cents: Payment) {
         self.0 += cents.unwrap_or_default();
     }
 
