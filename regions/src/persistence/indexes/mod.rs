@@ -44,6 +44,9 @@ const UPDATES_MAX: usize = 256;
 const ROWS_MAX: usize = 256;
 const ROW_BYTES_MAX: usize = 32 << 10;
 const KEY_BYTES_MAX: usize = 528;
+/// The runs of a function that must agree before it counts as stable. A set of two items has its
+/// other order in about every second run.
+const STABLE_RUNS: usize = 24;
 
 /// The encoded keys and values that one state has in one index.
 type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -114,6 +117,13 @@ impl IndexFunction {
             ));
         }
         Ok(rows)
+    }
+
+    /// Returns whether a state always gets the same bytes. That is not so if the function passes on
+    /// the order of a `HashMap`, so a difference then proves no change of the function.
+    fn is_stable_for(&self, state: Option<&StoredState>) -> bool {
+        let first = self.rows_of(state);
+        first.is_err() || (1..STABLE_RUNS).all(|_| self.rows_of(state) == first)
     }
 }
 

@@ -114,11 +114,16 @@ impl ShardRecords {
         let mut changed = BTreeSet::new();
         for ((key, record), list) in keys.iter().zip(records).zip(lists.await?) {
             let must_match = is_pass && !has_outbox(record.as_ref());
-            let new = self.rows_of_record(key, &record.unwrap_or_default(), &mut failing);
+            let state = record.as_ref().and_then(state_of);
+            let new = self.rows_of_state(key, state.as_ref(), &mut failing);
             let list: RowList = decode(list)?.unwrap_or_default();
-            if must_match {
-                let indexes = self.backend.indexes().iter().map(|it| it.id);
-                changed.extend(indexes.filter(|it| list.differs_in(&new, *it)));
+            for index in self.backend.indexes().iter().filter(|_| must_match) {
+                if !changed.contains(&index.id)
+                    && list.differs_in(&new, index.id)
+                    && index.is_stable_for(state.as_ref())
+                {
+                    changed.insert(index.id);
+                }
             }
             if list.is_overfull() {
                 // The list has no room for the keys of further rows. So only delete the old rows
@@ -166,15 +171,15 @@ impl ShardRecords {
     }
 
     /// Runs the functions of all indexes, and notes those that fail.
-    fn rows_of_record(
+    fn rows_of_state(
         &self,
         key: &str,
-        record: &Record,
+        state: Option<&StoredState>,
         failed: &mut BTreeSet<IndexId>,
     ) -> RowList {
-        let (state, mut list, mut problem) = (state_of(record), RowList::default(), None);
+        let (mut list, mut problem) = (RowList::default(), None);
         for index in self.backend.indexes() {
-            let rows = index.rows_of(state.as_ref());
+            let rows = index.rows_of(state);
             if let Err(why) = rows.and_then(|it| list.add(index.id, it)) {
                 failed.insert(index.id);
                 problem = Some(format!("`{}` {why}", index.name));

@@ -97,9 +97,9 @@ impl<K: TableKey, V: Storable> Index<K, V> {
         }
     }
 
-    /// Sets the version. Raise it when the function gives other rows for the same state, so that
-    /// the index is filled anew. The index is also filled anew, without a new version, after a
-    /// change of the type of its key or value, and after a new `#[autosaved(from = OldState)]`.
+    /// Sets the version. Raise it to have the index filled anew at once. Without a new version,
+    /// that happens when a comparison finds that the function has changed, after a change of the
+    /// type of its key or value, and after a new `#[autosaved(from = OldState)]`.
     #[must_use]
     pub const fn version(mut self, version: u32) -> Self {
         self.version = version;
