@@ -49,7 +49,7 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
     }
     rights::check(config, access, printer);
     warn_of_default_homes(config, printer);
-    if config.cluster.form && !config.node.listen.ip().to_canonical().is_loopback() {
+    if config.cluster.form && crate::config::is_public(config.node.listen) {
         printer.line("Warning: with `form = true`, nodes with empty disks may form a second cluster; remove that key once the cluster has formed.");
     }
     Exit::Well

@@ -50,6 +50,8 @@ pub struct Config {
     pub(super) archive: Option<ArchiveConfig>,
     /// The folder at which relative paths start. It is empty for the working directory.
     pub(crate) folder: std::path::PathBuf,
+    /// The value of `node.data_dir` before it was joined to that folder.
+    pub(crate) written_data_dir: std::path::PathBuf,
 }
 
 impl Config {
@@ -119,8 +121,7 @@ impl Config {
 
 impl AdminConfig {
     pub(super) fn is_unencrypted(&self) -> bool {
-        let is_local = self.listen.ip().to_canonical().is_loopback();
-        !is_local && self.cert.is_none() && !self.behind_tls_proxy
+        super::is_public(self.listen) && self.cert.is_none() && !self.behind_tls_proxy
     }
 
     /// Returns the files with the certificate and its key, if the node answers over TLS.

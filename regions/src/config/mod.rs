@@ -85,6 +85,7 @@ use std::io::Read;
 use std::path::Path;
 
 pub use self::builder::{ConfigBuilder, Setting};
+pub(crate) use self::check::is_public;
 pub(crate) use self::checked::Config;
 #[cfg(feature = "admin")]
 pub(crate) use self::databases::ConfinedNames;

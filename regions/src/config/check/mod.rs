@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use self::databases::DatabaseCheck;
+pub(crate) use self::node::is_public;
 use self::regions::Regions;
 use super::checked::Config;
 use super::databases::{DatabaseSettings, StoreName, StoresConfig};
@@ -54,6 +55,7 @@ pub(super) fn check(
     };
     let may_form = cluster_keys.form.get() != Some(false);
     let regions = regions::check(&root, has_ca, may_form).unwrap_or_default();
+    let written_data_dir = node::written_text(node_keys.data_dir.written.as_ref()).into();
     let node = node::check(node_keys, &regions, has_tls, host_name);
     let mut databases = DatabaseCheck::new(&root, &regions);
     let names = names(&root.section("singletons"), &regions, &mut databases);
@@ -79,6 +81,7 @@ pub(super) fn check(
         databases: databases.settings,
         archive,
         folder: folder.to_owned(),
+        written_data_dir,
     };
     if problems.is_empty()
         && let Some(goal) = config.cluster.survive
@@ -117,7 +120,7 @@ fn tls(section: &Section) -> Option<TlsConfig> {
 fn admin(section: &Section, has_access_file: bool) -> Option<AdminConfig> {
     let mut keys = AdminKeys::of(section);
     let (listen, write) = (keys.listen.get(), keys.write.get());
-    let is_open = listen.is_some_and(node::is_public) && !has_access_file;
+    let is_open = listen.is_some_and(is_public) && !has_access_file;
     if is_open || write == Some(true) {
         // Without a token, any machine could use a public address. And if `write` is set, even a
         // web page in the operator's browser could send requests that change the cluster.

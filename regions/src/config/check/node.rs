@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use super::super::problem_kind::ProblemKind;
 use super::super::raw::Value;
+use super::super::read::Field;
 use crate::id::HostPort;
 
 use super::super::schema::{NodeConfig, NodeKeys};
@@ -44,12 +45,20 @@ pub(super) fn check(
 
 /// Returns whether `listen` is a valid address that other machines can reach. Reports nothing.
 pub(super) fn listens_publicly(keys: &NodeKeys) -> bool {
-    let written = keys.listen.written.as_ref().map(|it| &it.raw.value);
-    matches!(written, Some(Value::Text(text) | Value::Variable(text)) if text.parse().is_ok_and(is_public))
+    let written = written_text(keys.listen.written.as_ref());
+    written.parse().is_ok_and(is_public)
+}
+
+/// Returns the text of a key, which is empty if the key has none. Reports nothing.
+pub(super) fn written_text(field: Option<&Field>) -> &str {
+    match field.map(|it| &it.raw.value) {
+        Some(Value::Text(text) | Value::Variable(text)) => text,
+        _ => "",
+    }
 }
 
 /// Whether other machines can reach a listener at this address.
-pub(super) fn is_public(listen: SocketAddr) -> bool {
+pub(crate) fn is_public(listen: SocketAddr) -> bool {
     !listen.ip().to_canonical().is_loopback()
 }
 

@@ -4,13 +4,15 @@ use crate::config::Config;
 use crate::node::error::JoinError;
 use crate::replica::DATA_FILE;
 
-/// Refuses to start empty while the node's data lies at the earlier place.
+/// Refuses to start empty, or from stray data, while the earlier place has data.
 pub(in crate::node::runtime) fn check_data_dir(config: &Config) -> Result<(), JoinError> {
-    let present = &config.node.data_dir;
-    let earlier = present.strip_prefix(&config.folder).unwrap_or(present);
-    if earlier.join(DATA_FILE).exists() && !present.join(DATA_FILE).exists() {
+    let (written, joined) = (&config.written_data_dir, &config.node.data_dir);
+    // A program may have replaced the path after it has loaded the file.
+    let is_from_file = config.folder.join(written) == *joined;
+    let [earlier, present] = [written, joined].map(|it| it.join(DATA_FILE).canonicalize().ok());
+    if is_from_file && earlier.is_some() && earlier != present {
         return Err(JoinError::Config(
-            "a relative node.data_dir starts at the folder of the configuration file, but this node's data lies below the working directory; move that directory, or write its absolute path",
+            "a relative node.data_dir starts at the folder of the configuration file, but that path has data below the working directory; write the absolute path of this node's directory",
         ));
     }
     Ok(())

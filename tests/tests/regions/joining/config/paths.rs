@@ -37,11 +37,17 @@ fn a_node_does_not_start_empty_while_its_data_lies_below_the_working_directory()
         fs::create_dir(directory).unwrap();
         fs::write(file, text).unwrap();
     }
-    let config = Config::load_with_env("etc/regions.toml", std::iter::empty()).unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    let refusal = runtime.block_on(Cluster::builder(config).join()).err();
-    let refusal = refusal.expect("it is refused").to_string();
-    assert!(refusal.contains("below the working directory"), "{refusal}");
+    for has_stray_data in [false, true] {
+        if has_stray_data {
+            fs::create_dir_all("etc/data").unwrap();
+            fs::write("etc/data/quorate.redb", "").unwrap();
+        }
+        let config = Config::load_with_env("etc/regions.toml", std::iter::empty()).unwrap();
+        let refusal = runtime.block_on(Cluster::builder(config).join()).err();
+        let refusal = refusal.expect("it is refused").to_string();
+        assert!(refusal.contains("below the working directory"), "{refusal}");
+    }
 }
 
 #[test]
