@@ -34,13 +34,17 @@ pub(crate) fn is_sealed(key: &str) -> bool {
 impl ShardRecords {
     /// Seals a key, if the shard is confined. Equal keys give equal results.
     pub(crate) fn sealed_key(self: &Arc<Self>, key: &str) -> Option<Storing<String>> {
-        let is_confined = self.open_layout()?.marker.confinement.is_confined();
+        let marker = &self.open_layout()?.marker;
+        let is_confined = marker.confinement.is_confined();
+        // The replica of a region that was formed anew learns of the upgrade later than this
+        // marker, which has an id only since then.
+        let is_upgraded = marker.memory.id.is_some() || self.backend.is_upgraded();
         let (records, key) = (Arc::clone(self), key.to_owned());
         let sealing = async move {
             let secret = records.first_secret(shard_of(&key)).await?;
             Ok(Secret::new(&secret).seal(&key))
         };
-        (is_confined && self.backend.is_upgraded()).then(|| Box::pin(sealing) as _)
+        (is_confined && is_upgraded).then(|| Box::pin(sealing) as _)
     }
 
     /// Returns the key that a sealed key means, and any other key as it is.
