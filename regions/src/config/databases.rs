@@ -144,6 +144,15 @@ impl StoreName {
             _ => self.to_string(),
         }
     }
+
+    /// Returns the operator's choices after this database has lost commits of a name.
+    pub(crate) fn remedy_for_loss(&self, name: &str) -> String {
+        format!(
+            "lead {}.url_file to the database with the newest records, or go on without them by \
+             `quorate accept-loss {name}`",
+            self.section()
+        )
+    }
 }
 
 impl Confinement {

@@ -52,8 +52,8 @@ pub(super) trait SqlValue: Sync {
 
 /// A connection, whose socket belongs to a task.
 pub(super) struct DatabaseConnection {
-    /// The digest of the URL with which the pool has made the connection.
-    pub(super) url: u64,
+    /// The digest of the URL with which the connection was made.
+    pub(super) url_digest: u64,
     client: Client,
     is_direct: bool,
     prepared: Mutex<Option<PreparedStatement>>,
@@ -72,6 +72,7 @@ impl DatabaseConnection {
     /// Connects to the one server of `config`. The permit is kept while the session lasts.
     pub(super) async fn open<T>(
         config: &Config,
+        url_digest: u64,
         tls: T,
         session: Arc<OwnedSemaphorePermit>,
     ) -> Result<Self, tokio_postgres::Error>
@@ -106,7 +107,7 @@ impl DatabaseConnection {
             rows => !rows?.is_empty(),
         };
         Ok(Self {
-            url: 0,
+            url_digest,
             client,
             is_direct,
             prepared: Mutex::default(),

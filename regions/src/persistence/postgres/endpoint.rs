@@ -30,8 +30,7 @@ pub(super) struct DatabaseEndpoint {
     url: DatabaseUrl,
     tls: Option<DatabaseTls>,
     timeout: Duration,
-    /// A digest of the text of the URL.
-    pub(super) digest: u64,
+    url_digest: u64,
 }
 
 /// A host of the URL by its position, and one of its addresses. A Unix socket has no address.
@@ -55,7 +54,7 @@ impl DatabaseEndpoint {
             url,
             tls,
             timeout,
-            digest: crate::id::hash(&[&text]),
+            url_digest: crate::id::hash(&[&text]),
         })
     }
 
@@ -107,8 +106,8 @@ impl DatabaseEndpoint {
         }
         let session = Arc::clone(session);
         let connection = match self.tls.clone() {
-            Some(tls) => DatabaseConnection::open(&config, tls, session).await?,
-            None => DatabaseConnection::open(&config, NoTls, session).await?,
+            Some(tls) => DatabaseConnection::open(&config, self.url_digest, tls, session).await?,
+            None => DatabaseConnection::open(&config, self.url_digest, NoTls, session).await?,
         };
         schema::ensure(&connection).await?;
         Ok(connection)

@@ -51,7 +51,7 @@ struct PoolState {
     idle: Vec<(DatabaseConnection, Instant)>,
     /// The digest of the URL of the newest connection. A connection with another URL is not used
     /// again, because a check of one database must not be followed by a save in another.
-    url: u64,
+    url_digest: u64,
     /// The last failure since a connection was made.
     failure: Option<ServerFailure>,
     /// Whether all statements set their own isolation level, which begins after the first
@@ -234,8 +234,10 @@ impl ConnectionPool {
             let made = pool.connect(&mut server).await;
             let mut state = pool.state.lock();
             let connection = made.inspect_err(|error| state.fail(error))?;
-            state.url = connection.url;
-            state.idle.retain(|it| it.0.url == connection.url);
+            state.url_digest = connection.url_digest;
+            state
+                .idle
+                .retain(|it| it.0.url_digest == connection.url_digest);
             state.add_idle(connection);
             state.failure = None;
             Ok(())
@@ -252,15 +254,15 @@ impl ConnectionPool {
         let section = self.section.clone();
         let endpoint = spawn_blocking(move || DatabaseEndpoint::read(&section)).await;
         let endpoint = endpoint.map_err(unavailable)?.map_err(unavailable)?;
-        let (mut connection, found) = endpoint.connect(*server, session).await?;
-        (connection.url, *server) = (endpoint.digest, found);
+        let (connection, found) = endpoint.connect(*server, session).await?;
+        *server = found;
         Ok(connection)
     }
 }
 
 impl PoolState {
     fn add_idle(&mut self, connection: DatabaseConnection) {
-        if connection.url == self.url {
+        if connection.url_digest == self.url_digest {
             self.idle.push((connection, Instant::now()));
         }
     }

@@ -210,12 +210,8 @@ impl DatabaseRows {
     }
 
     fn loss(&self, cause: &str) -> DatabaseError {
-        DatabaseError::Unusable(format!(
-            "{cause}; lead {}.url_file to the database with the newest records, or go on without \
-             them by `quorate accept-loss {}`",
-            self.pool.name.section(),
-            self.label
-        ))
+        let remedy = self.pool.name.remedy_for_loss(&self.label);
+        DatabaseError::Unusable(format!("{cause}; {remedy}"))
     }
 
     /// Returns whether the database refuses to open the shard because it lacks confirmed writes.

@@ -74,8 +74,10 @@ impl StoreAgreement {
                 return;
             };
             let probing = async {
-                for homes in &all_homes {
+                if !all_homes.is_empty() {
                     self.stores.database(&store)?.check().await?;
+                }
+                for homes in &all_homes {
                     self.compare(&store, database, homes).await?;
                 }
                 Ok(())

@@ -40,11 +40,8 @@ impl StoreAgreement {
             };
             let name = name_of(&shard);
             Err(SaveError::Failed(format!(
-                "the database {store} has lost commits of {name}, so it may be an outdated copy; lead \
-                 {}.url_file to the database with the newest records, or go on without them by \
-                 `quorate accept-loss {}`",
-                store.section(),
-                short(&name)
+                "the database {store} has lost commits of {name}, so it may be an outdated copy; {}",
+                store.remedy_for_loss(short(&name))
             )))
         };
         state.check.run((), check).await
