@@ -22,6 +22,7 @@ use super::lease::ShardLease;
 use super::name::HostedName;
 use super::renaming::check_not_renamed;
 use super::shard::ShardFactory;
+use super::upgrade;
 
 /// The pause between two looks at the marker of the first shard.
 const FIRST_MARKER_PAUSE: Duration = Duration::from_millis(100);
@@ -81,11 +82,8 @@ impl ShardBackend for NodeBackend {
             let (stores, store) = (name.stores()?, name.rules.named.as_ref());
             let store = store.or(name.rules.listed.first().filter(|_| listed.is_empty()));
             let found = stores.first_database(shard, listed, store).await?;
-            if let Some(check) = name.compare_databases.get()
-                && found.is_some()
-                && !name.is_upgraded()
-            {
-                check(listed.iter().cloned().collect()).await?;
+            if found.is_some() {
+                upgrade::check_new_shard(&name, listed).await?;
             }
             Ok(found)
         })

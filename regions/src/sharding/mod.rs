@@ -20,6 +20,7 @@
 //! - `shown_record`: a record as JSON, for an operator.
 //! - `caller`: refs and requests to the shards, from any node.
 //! - `index`: the indexes of keyed actors, as programs declare and read them.
+//! - `upgrade`: compares the databases with holders of the previous release.
 
 mod actors;
 mod agreement;
@@ -45,6 +46,7 @@ mod shard;
 mod shown_record;
 mod start_filter;
 mod store_rules;
+mod upgrade;
 
 pub(crate) use self::agreement::{STORE_REPORTER, StoreAgreement, StoreReporter};
 pub(crate) use self::renaming::check_not_renamed;

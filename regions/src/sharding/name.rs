@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Weak};
 
-use quorate::durable::{SaveError, Storing};
+use quorate::durable::SaveError;
 use quorate::host::{Mutex, erased};
 use tokio::task::JoinSet;
 
@@ -28,9 +28,7 @@ use super::lease::ShardLease;
 use super::limits::BackgroundLimits;
 use super::shard::ShardFactory;
 use super::store_rules::{Homes, StoreRules};
-
-/// Fails unless these databases are the same for all holders of a name.
-pub(super) type DatabaseComparison = Box<dyn Fn(BTreeSet<StoreName>) -> Storing<()> + Send + Sync>;
+use super::upgrade::ComparisonSlot;
 
 /// The parts of a node that its shards use.
 pub(crate) struct NodeStores {
@@ -65,8 +63,7 @@ pub(crate) struct HostedName {
     /// Weak, so that a ref which outlives its node does not keep the data directory open.
     pub(super) node: Weak<NodeStores>,
     pub(super) rules: StoreRules,
-    /// Set as soon as the refs of the holders exist, which is before any shard opens.
-    pub(super) compare_databases: OnceLock<DatabaseComparison>,
+    pub(super) compare_databases: ComparisonSlot,
     pub(super) new_name: SharedCheck<()>,
     pub(super) new_database: SharedCheck<BTreeSet<StoreName>>,
     /// Whether this node may hold the shards.
@@ -137,7 +134,7 @@ impl HostedName {
             couriers: CourierSlots::default(),
             node: Arc::downgrade(node),
             rules,
-            compare_databases: OnceLock::new(),
+            compare_databases: ComparisonSlot::new(),
             new_name: SharedCheck::default(),
             new_database: SharedCheck::default(),
             can_host,
@@ -156,7 +153,7 @@ impl HostedName {
             couriers: CourierSlots::default(),
             node: Weak::new(),
             rules: StoreRules::default(),
-            compare_databases: OnceLock::new(),
+            compare_databases: ComparisonSlot::new(),
             new_name: SharedCheck::default(),
             new_database: SharedCheck::default(),
             can_host: false,

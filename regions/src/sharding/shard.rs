@@ -38,6 +38,7 @@ use super::key_action::KeyAction;
 use super::name::HostedName;
 use super::shown_record::ShownRecord;
 use super::start_filter::Caller;
+use super::upgrade;
 
 /// The longest key, in bytes. Every node that calls the actor remembers the key.
 pub(crate) const KEY_BYTES_MAX: usize = 1_024;
@@ -289,18 +290,10 @@ impl Shard {
         self.answer(Box::pin(async { encoded(&usage.await) }), reply);
     }
 
-    /// Returns the id of the database that this node reaches under the name `store`, and the name
-    /// of this node. It does not wait for the shard's stores, because a new shard opens them only
-    /// after this answer.
+    /// See [`upgrade::database_id`].
     pub(crate) fn database_id(&mut self, store: String, reply: ReplyPort<EncodedAnswer>) {
         let name = Arc::clone(&self.name);
-        let answer = async move {
-            let store = store
-                .parse()
-                .map_err(|_| SaveError::Failed(format!("no store is called {store:?}")))?;
-            let stores = name.stores()?;
-            encoded(&(stores.database(&store)?.id().await?, &stores.node))
-        };
+        let answer = async move { encoded(&upgrade::database_id(&name, &store).await?) };
         self.spawn(async move { reply.send(answer.await) });
     }
 

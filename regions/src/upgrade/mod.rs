@@ -6,7 +6,8 @@
 //! lease. `words` has the texts that 0.1.4 sends or needs in place of a code.
 //!
 //! The other folders of this name are in `replica`, `persistence/quorum`, `persistence/migration`,
-//! `node/runtime`, and in the framework. Each says what the next release deletes there.
+//! `node/runtime`, `sharding`, `backup`, and in the framework. Each says what the next release
+//! deletes there.
 
 mod words;
 

@@ -1,6 +1,5 @@
 //! Compares the databases of all holders of a name, before a shard is put into one. A holder of
-//! 0.1.4 takes part in no other comparison. The next release deletes this folder, and the method
-//! `database_id` of a shard.
+//! 0.1.4 takes part in no other comparison. The next release deletes this folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -14,8 +13,8 @@ use tokio::time::Instant;
 
 use crate::config::StoreName;
 use crate::persistence::{DatabaseId, check_distinct};
-use crate::sharding::name::DatabaseComparison;
 use crate::sharding::shard::Shard;
+use crate::sharding::upgrade::DatabaseComparison;
 
 use super::error::ReadError;
 use super::records::read;
