@@ -1,8 +1,8 @@
 //! [`PrivateText`]: the part of an error's text that is for operators, and not for the clients of a
 //! service.
 //!
-//! A program may wrap our errors in its own, and so hide their types. Formatting a `PrivateText`
-//! therefore raises a thread-local level, which [`format_error`] reads.
+//! Such a part may lie deep within one of our own errors. Formatting a `PrivateText` therefore
+//! raises a thread-local level, which [`format_error`] reads.
 
 use std::cell::Cell;
 use std::fmt;
