@@ -1,6 +1,10 @@
 //! Records in PostgreSQL. `.ci/postgres` runs the ignored tests, each with a server of its own.
 
 #[cfg(feature = "slow")]
+mod archives;
+#[cfg(feature = "slow")]
+mod bucket;
+#[cfg(feature = "slow")]
 mod certificates;
 #[cfg(feature = "slow")]
 mod databases;
