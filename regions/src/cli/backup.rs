@@ -117,10 +117,10 @@ async fn backup(
     printer: &mut Printer<'_>,
 ) -> Result<BTreeSet<String>, String> {
     let mut writer = BackupWriter::open(&arguments.file, printer)?;
-    let plan = BackupPlan::new(holders, arguments).await?;
+    let mut plan = BackupPlan::new(holders, arguments).await?;
     let taken = match plan.take_snapshots(&mut writer).await? {
         Some(taken) => taken,
-        None => run::take_moment(&plan, &mut writer).await?,
+        None => run::take_moment(&mut plan, &mut writer).await?,
     };
     let summary = BackupPlan::finish(taken, writer)?;
     let names = plan.report(printer);

@@ -33,6 +33,8 @@ use crate::terminal::Printer;
 pub(super) const PACE: Duration = Duration::from_millis(100);
 /// The most copies of one part.
 const COPIES_MAX: usize = 10;
+/// The most beginnings of one backup.
+const PLANS_MAX: usize = 4;
 /// The time without a moment after which the command gives up, if nothing is copied meanwhile.
 const IDLE_MAX: Duration = Duration::from_secs(90);
 const HISTORY: &str = "backup";
@@ -52,11 +54,37 @@ struct CopyProgress {
     failure: Option<String>,
 }
 
-/// Writes the header and the actors of a backup.
+/// Writes the header and the actors of a backup. If a further name gets data meanwhile, this begins
+/// again with a new plan.
 pub(crate) async fn take_moment(
-    plan: &BackupPlan<'_>,
+    plan: &mut BackupPlan<'_>,
     writer: &mut BackupWriter<'_, '_>,
 ) -> Result<Taken, String> {
+    for _ in 0..PLANS_MAX {
+        let (store, moment) = find_moment(plan, writer.printer).await?;
+        if let Some(name) = plan.new_name().await? {
+            (writer.printer).line(format_args!("{name} is new, so the backup begins again"));
+            *plan = BackupPlan::new(plan.holders, plan.arguments).await?;
+            continue;
+        }
+        plan.holders.end(BTreeSet::new()).await;
+        let catalog = Catalog::load(&store, HISTORY.to_owned(), WallTime(0)).await?;
+        return Ok(write_moment(&store, &catalog, &moment, writer).await?);
+    }
+    Err(no_moment("further names keep getting their first data"))
+}
+
+fn no_moment(why: &str) -> String {
+    format!(
+        "it has found no moment for all actors: {why}\nTry again, or add --any-moment to take each actor at a moment of its own."
+    )
+}
+
+/// Fills a temporary archive until it has a moment of all parts of the plan.
+async fn find_moment(
+    plan: &BackupPlan<'_>,
+    printer: &mut Printer<'_>,
+) -> Result<(Arc<ArchiveStore>, ChosenMoment), String> {
     let (header, jobs) = (&plan.header, BTreeMap::from_iter(jobs(&plan.header)));
     // A singleton whose start fails keeps its lease only while a command asks for it (B9).
     for part in jobs.keys() {
@@ -81,21 +109,16 @@ pub(crate) async fn take_moment(
         }),
     });
     let mut tasks = archiver.spawn_tasks(arrived);
-    let found = archiver.first_moment(writer.printer).await;
+    let found = archiver.first_moment(printer).await;
     tasks.shutdown().await;
-    let tick = found.map_err(|why| {
-        format!("it has found no moment for all actors: {why}\nTry again, or add --any-moment to take each actor at a moment of its own.")
-    })?;
-    plan.holders.end(BTreeSet::new()).await;
     let moment = ChosenMoment {
         history: HISTORY.to_owned(),
-        tick,
+        tick: found.map_err(|why| no_moment(&why))?,
         header: header.clone(),
         jobs: jobs.into_iter().collect(),
         remark: None,
     };
-    let catalog = Catalog::load(&store, HISTORY.to_owned(), WallTime(0)).await?;
-    Ok(write_moment(&store, &catalog, &moment, writer).await?)
+    Ok((store, moment))
 }
 
 /// Returns the beginning of the path of the temporary archive. It lies beside the file, whose disk

@@ -21,6 +21,8 @@ pub(crate) struct BackupPlan<'a> {
     pub(crate) holders: &'a Arc<Holders>,
     pub(crate) arguments: &'a BackupArguments,
     pub(crate) header: FileHeader,
+    /// The names that the cluster has, including those that are not chosen.
+    all: BTreeSet<String>,
     survey: Arc<ClusterData>,
     regions: RegionSet,
 }
@@ -56,9 +58,26 @@ impl<'a> BackupPlan<'a> {
             holders,
             arguments,
             header,
+            all,
             survey,
             regions,
         })
+    }
+
+    /// Returns a name that the options select, and that has got its first data since this plan was
+    /// made. A moment without that name might have only one half of a payment.
+    pub(crate) async fn new_name(&self) -> Result<Option<String>, String> {
+        let (survey, arguments) = (self.holders.survey().await, self.arguments);
+        let stored = survey.nodes.iter().flat_map(|(_, it)| &it.stored);
+        let new: BTreeSet<_> = stored.filter(|it| !self.all.contains(*it)).collect();
+        let all = self
+            .all
+            .iter()
+            .chain(new.iter().copied())
+            .cloned()
+            .collect();
+        let chosen = (arguments.scope).choose(&arguments.selection, &all, &self.holders.config)?;
+        Ok(chosen.into_iter().find(|it| new.contains(it)))
     }
 
     /// Reads the actors from snapshots. Returns `None`, and writes nothing, if their moment needs

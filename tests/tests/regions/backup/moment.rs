@@ -4,7 +4,7 @@ use quorate_regions::prelude::*;
 use tests::simulate;
 use tokio::time::sleep;
 
-use super::cart::{add, only_carts, till_and_carts, write};
+use super::cart::{add, only_carts, till_and_carts, until_items, write};
 use super::world::World;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -78,5 +78,24 @@ fn a_backup_outlasts_one_crash_and_names_the_other_way_if_crashes_go_on() {
             crashes
         );
         assert!(!world.folder.path("b.jsonl").exists());
+    });
+}
+
+#[test]
+fn a_backup_has_a_name_that_gets_its_first_data_while_the_backup_runs() {
+    simulate(async || {
+        let world = World::alone(only_carts).await;
+        for key in 0..30 {
+            write(&world.cart(&key.to_string()), 300, 1_000).await;
+        }
+        let deploy = async {
+            sleep(SECOND).await;
+            world.node().restart_with(till_and_carts).await.unwrap();
+            world.till().give(world.cart("0"), 7).await.unwrap();
+            until_items(&world.cart("0"), &[7]).await;
+        };
+        let backup = world.prints("backup a.jsonl --max-rate 1", "global/till is new");
+        tokio::join!(backup, deploy);
+        world.prints("verify a.jsonl", "global/till").await;
     });
 }
