@@ -14,6 +14,7 @@ use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::selection::is_dropped;
 use crate::admin::{INSPECTOR, Inspector};
 use crate::backup::protocol::{
     BackupError, BackupRequest, CommandOrigin, NameKind, NodeData, Part, SILENCE_MAX,
@@ -69,6 +70,9 @@ pub(crate) struct ClusterData {
     pub(crate) silent: String,
     /// Whether a member has refused to answer, as it does for a credential without the right.
     pub(crate) is_refused: bool,
+    /// The names with stored data that no node runs, and that the command's file lists as retired.
+    /// The nodes' answers no longer have them.
+    pub(super) retired: BTreeSet<String>,
     /// The nodes that discovery has found in regions without a majority, which list no members.
     /// They are used only as holders of leases.
     unlisted: Vec<(AskedNode, NodeData)>,
@@ -163,6 +167,7 @@ impl Holders {
                 }
             }
             survey.unlisted = self.survey_unlisted(&survey).await;
+            survey.set_retired_aside(&self.config);
             let mut known = self.known.lock();
             let answered = survey
                 .answers()
@@ -300,6 +305,15 @@ impl Holders {
 }
 
 impl ClusterData {
+    fn set_retired_aside(&mut self, config: &Config) {
+        let stored = self.nodes.iter().flat_map(|(_, it)| &it.stored);
+        let retired = stored.filter(|it| is_dropped(it, config) && self.kind(it).is_none());
+        self.retired = retired.cloned().collect();
+        for (_, node) in &mut self.nodes {
+            node.stored.retain(|it| !self.retired.contains(it));
+        }
+    }
+
     /// Returns the answers of the members and of the unlisted nodes.
     pub(crate) fn answers(&self) -> impl Iterator<Item = &(AskedNode, NodeData)> {
         self.nodes.iter().chain(&self.unlisted)

@@ -9,6 +9,7 @@ use super::confined::check_is_within;
 use super::holders::{ClusterData, Holders};
 use super::take::{Taken, header, jobs, names_with_data, take, unserved};
 use super::upgrade::take_paused;
+use crate::Config;
 use crate::backup::format::is_standard;
 use crate::backup::format::lines::FileHeader;
 use crate::backup::format::reader::{BackupReader, open_stream};
@@ -40,7 +41,7 @@ impl<'a> BackupPlan<'a> {
             return Err(format!("the cluster has no region {unknown:?}"));
         }
         let all = names_with_data(config, &survey, &regions);
-        let chosen = scope.choose(&arguments.selection, &all, config)?;
+        let chosen = choose(arguments, &all, &survey, config)?;
         if !arguments.leave_confinement {
             check_is_within(config, |it| chosen.contains(it), "--leave-confinement")?;
         }
@@ -76,7 +77,7 @@ impl<'a> BackupPlan<'a> {
             .chain(new.iter().copied())
             .cloned()
             .collect();
-        let chosen = (arguments.scope).choose(&arguments.selection, &all, &self.holders.config)?;
+        let chosen = choose(arguments, &all, &survey, &self.holders.config)?;
         Ok(chosen.into_iter().find(|it| new.contains(it)))
     }
 
@@ -137,9 +138,26 @@ impl<'a> BackupPlan<'a> {
                 ));
             }
         }
+        let retired = self.survey.retired.iter();
+        for name in retired.filter(|it| arguments.selection.takes(it)) {
+            printer.line(format_args!("{name} is retired and left out"));
+        }
         let is_whole = self.header.keys.is_empty();
         names.into_keys().filter(|_| is_whole).collect()
     }
+}
+
+/// Returns the names that the options select. `--skip` may name a retired one.
+fn choose(
+    arguments: &BackupArguments,
+    all: &BTreeSet<String>,
+    survey: &ClusterData,
+    config: &Config,
+) -> Result<BTreeSet<String>, String> {
+    let selection = &arguments.selection;
+    let skipped = survey.retired.iter().filter(|it| selection.skips(it));
+    let known = all.iter().chain(skipped).cloned().collect();
+    arguments.scope.choose(selection, &known, config)
 }
 
 /// Refuses to overwrite a backup that has data which the new backup would lack. That includes the

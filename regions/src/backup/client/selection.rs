@@ -215,6 +215,17 @@ fn region_of(name: &str) -> Option<&str> {
 }
 
 /// Returns the place of a name. For a regional name, that is its region.
+/// Returns whether a file says that the program has dropped a name on purpose. Neither `*` nor a
+/// place that the file still has counts, because their nodes may only be down.
+pub(super) fn is_dropped(name: &str, config: &Config) -> bool {
+    let mut places = config
+        .places(bare(name))
+        .into_iter()
+        .flat_map(|it| it.keys());
+    config.node.retired.iter().any(|it| it == bare(name))
+        && !places.any(|it| Some(it.as_str()) == place_of(name))
+}
+
 fn place_of(name: &str) -> Option<&str> {
     region_of(name).or_else(|| Some(name.split_once('@')?.1))
 }

@@ -54,7 +54,7 @@ struct PartReader {
 
 pub(crate) fn unserved(name: &str, survey: &ClusterData) -> String {
     format!(
-        "{name} may have saved data, and no live node runs it; start such a node, or add --skip {name}{}",
+        "{name} may have saved data, and no live node runs it; start such a node, list it in node.retired, or add --skip {name}{}",
         survey.silent
     )
 }

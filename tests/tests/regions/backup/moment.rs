@@ -99,3 +99,20 @@ fn a_backup_has_a_name_that_gets_its_first_data_while_the_backup_runs() {
         world.prints("verify a.jsonl", "global/till").await;
     });
 }
+
+#[test]
+fn a_retired_name_is_left_out_and_fails_no_backup() {
+    simulate(async || {
+        let world = World::alone(till_and_carts).await;
+        add(&world.till(), 1).await;
+        add(&world.cart("ann"), 1).await;
+        world.node().restart_with(only_carts).await.unwrap();
+        let remedies = "list it in node.retired, or add --skip global/till";
+        world.refuses("backup a.jsonl", remedies).await;
+        world.prints("backup b.jsonl --skip till", "1 actors").await;
+        world.set_in_files("node.retired", Some(&vec!["till"].into()));
+        let left_out = "global/till is retired and left out";
+        world.prints("backup a.jsonl", left_out).await;
+        world.prints("backup b.jsonl --skip till", "1 actors").await;
+    });
+}

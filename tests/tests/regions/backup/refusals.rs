@@ -93,16 +93,10 @@ fn a_name_that_the_program_lacks_or_has_changed_needs_an_option() {
         world.node().restart_with(only_till).await.unwrap();
         world.cluster.settle().await.unwrap();
         world
-            .refuses("backup b.jsonl", "add --skip global/carts")
-            .await;
-        world
             .refuses(
                 "restore a.jsonl --name till --name carts",
                 "no live node runs global/carts",
             )
-            .await;
-        world
-            .prints("backup b.jsonl --skip global/carts", "0 actors")
             .await;
 
         let changed = |node: ClusterBuilder| {
