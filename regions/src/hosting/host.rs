@@ -27,7 +27,7 @@ pub(crate) use self::moving::save_results;
 use super::any_actor_ref::AnyActorRef;
 use super::any_singleton::{SingletonRedirector, SingletonSpec};
 use super::held_data::HeldData;
-use super::shapes::Shapes;
+use super::shapes::{RecordTypes, Shapes};
 use super::start_notes::StartNotes;
 use super::store::{LeaseStore, Task};
 
@@ -212,6 +212,13 @@ impl HostedSingleton {
         }
     }
 
+    pub(crate) fn record_types(&self) -> RecordTypes {
+        RecordTypes {
+            states: (self.state_types)().in_system(&self.system),
+            arguments: None,
+        }
+    }
+
     /// Returns whether the spec has a store that the next holder could not reach.
     pub(crate) fn has_local_store(&self) -> bool {
         let store = self.spec.as_ref().and_then(|it| it.own_store());
@@ -281,7 +288,7 @@ impl SingletonHost for HostedSingleton {
     }
 
     fn readable_shapes(&self) -> Shapes {
-        let mut shapes = Shapes::of_states((self.state_types)().in_system(&self.system).shapes());
+        let mut shapes = self.record_types().shapes();
         shapes.states.push(StoredState::PACKED_SHAPE);
         shapes
     }

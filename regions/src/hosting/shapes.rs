@@ -11,9 +11,9 @@ use quorate::durable::StoredState;
 use quorate::host::StoredTypes;
 use quorate::message;
 
+use super::store::stored;
 use crate::config::StoreName;
 use crate::id::hash;
-use crate::lease::State;
 use crate::records::{Record, SavedShapes};
 
 /// The number from which the capabilities for stores are derived. They differ from it only in the
@@ -138,18 +138,29 @@ impl RecordTypes {
     /// Returns whether this program can read the record. A record that a later version has saved
     /// may be readable although its shape is unknown, as long as it uses no new field or variant.
     pub(crate) fn reads(&self, record: &Record) -> bool {
-        let stored = |it: &State| StoredState {
-            shape: it.shape,
-            bytes: it.bytes.to_vec(),
-        };
         record
             .state
             .iter()
-            .all(|it| self.states.adapt(stored(it)).is_ok())
+            .all(|it| self.states.adapt(stored(it.clone())).is_ok())
             && record
                 .arguments
                 .iter()
-                .all(|it| self.reads_arguments(stored(it)))
+                .all(|it| self.reads_arguments(stored(it.clone())))
+    }
+
+    /// Returns whether an actor of these types could have saved a record with data, in this or an
+    /// earlier version. An actor without a state saves only tables and reminders.
+    pub(crate) fn could_have_saved(&self, record: &Record) -> bool {
+        let has_state = !self.states.shapes().is_empty();
+        let own = record
+            .state
+            .clone()
+            .and_then(|it| stored(it).into_parts().0);
+        let fits = match own {
+            Some(state) => has_state && self.states.adapt(state).is_ok(),
+            None => !has_state,
+        };
+        fits && record.arguments.is_some() == self.arguments.is_some()
     }
 
     pub(crate) fn reads_arguments(&self, arguments: StoredState) -> bool {

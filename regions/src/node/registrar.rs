@@ -111,7 +111,9 @@ impl<'a> Registrar<'a> {
             let spec = spec.take().map(|it| placed.refs.singleton_spec(it));
             let mut host = HostedSingleton::new(name, spec, self.system.clone());
             host.is_paused = self.config.is_paused(text);
-            self.guard_name(&mut host, placed.singleton()?);
+            if host.needs_store() || A::HAS_STAGING_METHOD {
+                self.guard_name(&mut host, placed.singleton()?);
+            }
             let host = Arc::new(host);
             if host.has_lifetime() {
                 return Err(JoinError::LifetimeOfSingleton(text));
@@ -127,12 +129,9 @@ impl<'a> Registrar<'a> {
         Ok(Arc::new(refs?.of_singleton::<A>()))
     }
 
-    /// Keeps a singleton with a saved state from starting empty under a new name.
+    /// Keeps a singleton with saved data from starting empty under a new name.
     fn guard_name(&self, host: &mut HostedSingleton, resource: ResourceId) {
-        if !host.needs_store() {
-            return;
-        }
-        let (node, types) = (Arc::downgrade(&self.stores), host.readable_shapes());
+        let (node, types) = (Arc::downgrade(&self.stores), host.record_types());
         host.start_check = Some(Box::new(move || {
             let (node, resource, types) = (node.clone(), resource.clone(), types.clone());
             Box::pin(async move { check_not_renamed(node, &resource, &types).await })

@@ -17,6 +17,9 @@ pub(crate) trait RecordStore: Send + Sync + 'static {
 
     /// Reads a record from the nearest copy, without the holder. It may lack newer saves.
     fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>>;
+
+    /// Lists up to `limit` keys of that copy. Some of them may have no record.
+    fn first_keys_nearby(&self, shard: &ResourceId, limit: u16) -> Storing<Vec<String>>;
 }
 
 /// The records of one shard under one lease.

@@ -130,7 +130,7 @@ impl ShardBackend for NodeBackend {
 
     fn check_new(&self, store: &StoreName) -> Storing<()> {
         let (name, shard, store) = (Arc::clone(&self.name), self.shard.clone(), store.clone());
-        let types = self.actors.types().shapes();
+        let types = self.actors.types();
         Box::pin(async move {
             let checks = async {
                 check_not_renamed(name.node.clone(), &shard, &types).await?;

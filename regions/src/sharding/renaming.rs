@@ -7,8 +7,9 @@ use std::sync::Weak;
 use futures_util::future::try_join_all;
 use quorate::durable::{SaveError, StoredState};
 
-use crate::hosting::{Shapes, stored};
+use crate::hosting::{RecordTypes, stored};
 use crate::id::{ResourceId, name_of, short};
+use crate::persistence::Stores;
 use crate::report::is_retired;
 
 use super::name::NodeStores;
@@ -19,29 +20,51 @@ use super::name::NodeStores;
 pub(crate) async fn check_not_renamed(
     node: Weak<NodeStores>,
     resource: &ResourceId,
-    types: &Shapes,
+    types: &RecordTypes,
 ) -> Result<(), SaveError> {
     let own = name_of(resource);
     let node = node.upgrade().ok_or(SaveError::InDoubt)?;
     let (stores, lacking) = (node.stores.clone(), node.lacking_beside(&own));
     drop(node);
-    for (name, states) in lacking {
-        let found = states.into_iter().map(|(resource, state)| {
-            let stores = &stores;
-            async move { stores.saved_shapes(&resource, state).await }
-        });
-        let mut found = try_join_all(found).await?.into_iter();
-        if found.any(|it| types.has_type_of(&it.into())) {
-            let (own, name) = (short(&own), short(&name));
-            let bare = name.split('@').next().unwrap_or(name);
-            return Err(SaveError::Failed(format!(
-                "{own} has no data yet, and this program lacks {name}, which has data of the same \
-                 type; if {name} was renamed, change that back, or else add \"{bare}\" to \
-                 node.retired"
-            )));
+    let mut suspects = Vec::new();
+    for (name, states) in &lacking {
+        if has_data_of(&stores, states, types).await? {
+            suspects.push(short(name));
         }
     }
-    Ok(())
+    if suspects.is_empty() {
+        return Ok(());
+    }
+    // The status shows only the first 130 characters of this text.
+    Err(SaveError::Failed(format!(
+        "{} has no data yet, and this program lacks {}, which may be its old name; undo the \
+         renaming, or use node.retired",
+        short(&own),
+        suspects.join(" and ")
+    )))
+}
+
+/// Returns whether the resources of a name have data of these types. The shapes of their data
+/// decide that, or else a sample, because the deploy may have added a field too.
+async fn has_data_of(
+    stores: &Stores,
+    states: &[(ResourceId, StoredState)],
+    types: &RecordTypes,
+) -> Result<bool, SaveError> {
+    let found =
+        (states.iter()).map(|(resource, state)| stores.saved_shapes(resource, state.clone()));
+    let (mut found, shapes) = (try_join_all(found).await?.into_iter(), types.shapes());
+    if found.any(|it| shapes.has_type_of(&it.into())) {
+        return Ok(true);
+    }
+    for (resource, state) in states {
+        let mut sample = stores.sample(resource, state.clone()).await?;
+        sample.retain(|it| it.state.clone().is_some_and(|it| stored(it).has_own_data()));
+        if !sample.is_empty() {
+            return Ok(sample.iter().any(|it| types.could_have_saved(it)));
+        }
+    }
+    Ok(false)
 }
 
 impl NodeStores {

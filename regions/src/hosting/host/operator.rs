@@ -9,9 +9,7 @@ use quorate::{ExitReason, StartError};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{HostedSingleton, KILL_AFTER, KILL_WAIT, SingletonHost as _};
-use crate::hosting::{
-    HeldData, KeyResult, LeaseStore, RecordTypes, RestoreTarget, Task, is_vacant_for, stored,
-};
+use crate::hosting::{HeldData, KeyResult, LeaseStore, RestoreTarget, Task, is_vacant_for, stored};
 use crate::records::Record;
 
 /// How long a singleton whose start has failed keeps its lease after an operator's last request.
@@ -69,10 +67,7 @@ impl HostedSingleton {
         Some(HeldData {
             lease,
             state: Arc::clone(&store),
-            types: RecordTypes {
-                states: (self.state_types)().in_system(&self.system),
-                arguments: None,
-            },
+            types: self.record_types(),
             store: store
                 .rows
                 .clone()

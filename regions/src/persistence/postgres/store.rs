@@ -247,4 +247,9 @@ impl RecordStore for ClaimedDatabase {
         let (rows, key) = (self.rows(shard, None), key.to_owned());
         Box::pin(async move { Ok(rows.pool.request(|| rows.load(&key)).await?.0) })
     }
+
+    fn first_keys_nearby(&self, shard: &ResourceId, limit: u16) -> Storing<Vec<String>> {
+        let rows = self.rows(shard, None);
+        Box::pin(async move { Ok(rows.pool.request(|| rows.keys("", limit)).await?.keys) })
+    }
 }

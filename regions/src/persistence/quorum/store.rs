@@ -13,8 +13,8 @@ use crate::lease::{Binding, RegionSet, Time, Timing};
 use crate::os::clock::HostClock;
 use crate::persistence::{RecordStore, ShardStore, stored};
 use crate::records::{
-    OpAnswer, Record, RecordOp, RecordReply, RepairBudget, ShardHolder, ShardRead, ShardUsage,
-    WallTime,
+    OpAnswer, Order, Record, RecordOp, RecordReply, RepairBudget, ShardHolder, ShardRead,
+    ShardUsage, WallTime,
 };
 use crate::rpc::RemoteRegions;
 
@@ -212,6 +212,19 @@ impl RecordStore for QuorumStore {
         Box::pin(async move {
             match store.ask_nearby(&shard, ShardRead::Load(key)).await {
                 Some(RecordReply::Loaded(row)) => Ok(row.record),
+                _ => Err(SaveError::InDoubt),
+            }
+        })
+    }
+
+    fn first_keys_nearby(&self, shard: &ResourceId, limit: u16) -> Storing<Vec<String>> {
+        let (store, shard) = (self.clone(), shard.clone());
+        Box::pin(async move {
+            let question = ShardRead::Heads(Order::Keys, None, limit);
+            match store.ask_nearby(&shard, question).await {
+                Some(RecordReply::Heads(page)) => {
+                    Ok(page.heads.into_iter().map(|it| it.0).collect())
+                }
                 _ => Err(SaveError::InDoubt),
             }
         })

@@ -238,4 +238,10 @@ impl RecordStore for SimulatedConnection {
             record.ok_or("does not have the expected records")
         })
     }
+
+    fn first_keys_nearby(&self, shard: &ResourceId, limit: u16) -> Storing<Vec<String>> {
+        self.request(shard, move |row| {
+            Ok(row.contents[0].keys().take(limit.into()).cloned().collect())
+        })
+    }
 }

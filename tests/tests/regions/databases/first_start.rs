@@ -4,6 +4,7 @@ use std::convert::identity;
 use std::fs;
 
 use futures_util::future::try_join_all;
+use quorate::durable::Table;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
@@ -16,6 +17,31 @@ use super::{
 
 static TALLIES: Name<Counter> = Name::new("tallies");
 static GUESTS: Name<Patient> = Name::new("guests");
+
+static LINES: Table<u64, u32> = Table::new("lines");
+
+/// A [`Counter`] after a deploy that has widened its number.
+#[actor]
+struct WideCounter(#[autosaved] u64);
+
+#[actor]
+impl WideCounter {
+    pub fn add(&mut self) {
+        self.0 += 1;
+    }
+}
+
+/// An actor that has a table, and no state.
+#[actor]
+#[derive(Default)]
+struct Log;
+
+#[actor]
+impl Log {
+    pub fn add(&self, cx: &mut Context<Self>) {
+        cx.append(LINES, &1).stage();
+    }
+}
 
 fn counters(node: ClusterBuilder) -> ClusterBuilder {
     node.keyed(COUNTERS, |_| Counter::spec())
@@ -56,6 +82,43 @@ fn a_renamed_name_does_not_start_in_a_rolling_deploy_until_the_old_one_is_retire
         edit_files(&cluster, "node.retired", "node.retired = ['counters']")?;
         restart_all(&cluster).await?;
         Ok(new.keyed(TALLIES).get("ann").add().await?)
+    });
+}
+
+#[test]
+fn a_renamed_name_does_not_start_although_the_type_of_its_state_has_changed_too() {
+    simulate(async || {
+        let cluster = TestCluster::start(&REGIONS[..1], counters).await?;
+        let (node, wide) = (cluster.any_node().await, Name::<WideCounter>::new("wide"));
+        node.keyed(COUNTERS).get("ann").add().await?;
+        node.restart_with(move |it| it.keyed(wide, |_| WideCounter::spec()))
+            .await?;
+        assert!(node.keyed(wide).get("ann").add().await.is_err());
+        status_with(node, "this program lacks counters").await;
+        Ok(())
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn renamed_actors_that_have_only_tables_do_not_start() {
+    simulate(async || {
+        let program = |one, many| {
+            move |node: ClusterBuilder| {
+                node.singleton(one, Log::spec())
+                    .keyed(many, |_| Log::spec())
+            }
+        };
+        let [log, logs, diary, diaries] = ["log", "logs", "diary", "diaries"].map(Name::new);
+        let cluster = TestCluster::start(&REGIONS[..1], program(log, logs)).await?;
+        let node = cluster.any_node().await;
+        node.singleton(log).add().await?;
+        node.keyed(logs).get("ann").add().await?;
+        node.restart_with(program(diary, diaries)).await?;
+        assert!(node.singleton(diary).add().await.is_err());
+        assert!(node.keyed(diaries).get("ann").add().await.is_err());
+        status_with(node, "this program lacks log and logs").await;
+        Ok(())
     });
 }
 
