@@ -42,7 +42,10 @@ struct NodeAnswer {
 
 pub(super) async fn form(config: &Config, printer: &mut Printer<'_>) -> Exit {
     match form_all(config).await {
-        Ok(()) => {
+        Ok(is_whole) => {
+            if !is_whole {
+                printer.line("Some regions had formed before. If the others have lost their disks, they vote only when their `lost_group` is set, as the log of their nodes says.");
+            }
             printer.good("Each region has formed; `quorate status` shows the cluster.");
             Exit::Well
         }
@@ -50,7 +53,8 @@ pub(super) async fn form(config: &Config, printer: &mut Printer<'_>) -> Exit {
     }
 }
 
-async fn form_all(config: &Config) -> Result<(), String> {
+/// Returns whether this has formed all regions, and not only some of them.
+async fn form_all(config: &Config) -> Result<bool, String> {
     let explorer = Explorer::new(config).await.map_err(|it| it.to_string())?;
     let deadline = Instant::now() + PATIENCE + config.formation.stable_margin;
     let mut unformed = survey(&explorer).await?;
@@ -62,6 +66,7 @@ async fn form_all(config: &Config) -> Result<(), String> {
                    third region to the file, with `witness = true` if it should only vote";
         return Err(why.to_owned());
     }
+    let is_whole = unformed.len() == config.regions.len();
     while let Some(Unformed {
         region, obstacle, ..
     }) = unformed.first()
@@ -79,7 +84,7 @@ async fn form_all(config: &Config) -> Result<(), String> {
         sleep(PAUSE).await;
         unformed = survey(&explorer).await?;
     }
-    Ok(())
+    Ok(is_whole)
 }
 
 async fn survey(explorer: &Explorer) -> Result<Vec<Unformed>, String> {

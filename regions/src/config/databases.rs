@@ -148,8 +148,8 @@ impl StoreName {
     /// Returns the operator's choices after this database has lost commits of a name.
     pub(crate) fn remedy_for_loss(&self, name: &str) -> String {
         format!(
-            "lead {}.url_file to the database with the newest records, or go on without them by \
-             `quorate accept-loss {name}`",
+            "lead {}.url_file to the database with the newest records and restart the nodes, or go \
+             on without them by `quorate accept-loss {name}`",
             self.section()
         )
     }

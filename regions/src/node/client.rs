@@ -15,9 +15,10 @@ use quorate::{Actor, ActorRef, Name, System};
 use tokio::task::AbortHandle;
 
 use crate::config::Config;
+use crate::controller::FOUNDER;
 use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::{Epoch, HostPort, ResourceId};
-use crate::report::MemberStatus;
+use crate::report::{MemberStatus, printable};
 use crate::sharding::{ClusterSupervisor, KeyedActors, PlacedName, Places};
 use crate::singleton::{DIRECTORY, Directory, ListedMember};
 
@@ -351,7 +352,9 @@ impl Connection {
         let silent = |why: &str| ClientError::NoNode(why.to_owned());
         let directory = tokio::time::timeout(NODE_TIMEOUT, session.lookup(DIRECTORY)).await;
         let directory = directory.map_err(|_| silent("it does not answer"))?;
-        let directory = directory.map_err(|_| silent("it has not joined yet"))?;
+        let Ok(directory) = directory else {
+            return Err(silent(&why_not_joined(&session).await));
+        };
         let votes = directory.votes().timeout(NODE_TIMEOUT).await;
         let votes = votes.map_err(|_| silent("it does not answer"))?;
         let found = votes.then(|| (session, directory.clone()));
@@ -368,6 +371,15 @@ impl Connection {
             .await;
         let (epoch, address) = located.ok()??;
         Some((Epoch(epoch), HostPort::parse(&address)?))
+    }
+}
+
+/// Says that a node has not joined, with the reason if it lacks a replica of its region.
+async fn why_not_joined(session: &Peer) -> String {
+    let asking = async { session.lookup(FOUNDER).await.ok()?.obstacle().await.ok()? };
+    match tokio::time::timeout(NODE_TIMEOUT, asking).await {
+        Ok(Some(why)) => format!("it has not joined yet: {}", printable(&why)),
+        _ => "it has not joined yet".to_owned(),
     }
 }
 

@@ -67,7 +67,12 @@ fn nodes_without_data_wait_for_the_order_to_form_and_say_so() {
             let first = site.node("east", 0);
             assert_warns(first, "Run `quorate form` only if").await;
             let starts = join_all(site.nodes().map(TestNode::restart));
-            let (started, (exit, output)) = tokio::join!(starts, ask(first, "form"));
+            let form = async {
+                let (_, status) = ask(first, "status").await;
+                assert!(status.contains("this node has no data"), "{status}");
+                ask(first, "form").await
+            };
+            let (started, (exit, output)) = tokio::join!(starts, form);
             assert_eq!(exit, Exit::Well, "{output}");
             assert!(started.iter().all(Result::is_ok), "{started:?}");
             let (exit, output) = ask(first, "form").await;
