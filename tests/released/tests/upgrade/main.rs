@@ -3,6 +3,7 @@
 //!
 //! `.ci/upgrade` builds these programs, and runs the tests.
 
+mod backups;
 #[path = "../common/mod.rs"]
 mod common;
 #[allow(dead_code, reason = "these tests copy no stored data")]

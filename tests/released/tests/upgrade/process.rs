@@ -94,13 +94,10 @@ impl Node {
         self.command("status").await
     }
 
-    async fn command(&self, command: &str) -> String {
-        let line = [
-            "quorate".into(),
-            "--config".into(),
-            (&self.file).into(),
-            command.into(),
-        ];
+    /// Returns the output of a command of the present release.
+    pub(crate) async fn command(&self, command: &str) -> String {
+        let start = ["quorate".into(), "--config".into(), (&self.file).into()];
+        let line = start.into_iter().chain(command.split(' ').map(Into::into));
         let mut output = Vec::new();
         cli::run(line, &mut output, false).await;
         String::from_utf8_lossy(&output).into_owned()
