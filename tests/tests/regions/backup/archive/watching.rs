@@ -3,7 +3,7 @@
 use tests::simulate;
 use tokio::time::{sleep, timeout};
 
-use super::super::cart::{only_till, till_and_carts};
+use super::super::cart::{add, only_till, till_and_carts};
 use super::super::world::World;
 use super::{ArchiveFolder, SECOND};
 
@@ -113,6 +113,8 @@ fn a_name_joins_the_archive_with_its_deploy_and_holds_it_up_when_no_node_runs_it
     simulate(async || {
         let archive = ArchiveFolder::new();
         let world = archive.world(only_till).await;
+        // Without data, the till could pass for the carts under a new name.
+        add(&world.till(), 1).await;
         let deploys = async {
             world.node().leave().await.unwrap();
             world.node().restart_with(till_and_carts).await.unwrap();
