@@ -7,6 +7,9 @@ use std::ops::{Bound, Deref};
 use bytes::Bytes;
 use smallvec::SmallVec;
 
+/// The most bytes of a key that needs no allocation.
+const SHORT_BYTES: usize = 24;
+
 /// The key of a row, which is ordered like its bytes.
 ///
 /// Each save looks up several keys among all changed rows, so keys must be cheap: a short key needs
@@ -15,19 +18,33 @@ use smallvec::SmallVec;
 pub struct RowKey {
     /// The first eight bytes as a big-endian number. A shorter key is padded with zeros.
     start: u64,
-    bytes: SmallVec<[u8; 24]>,
+    bytes: SmallVec<[u8; SHORT_BYTES]>,
 }
 
 impl RowKey {
     /// Returns the key that consists of these parts.
     pub fn of<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> Self {
-        let mut bytes = SmallVec::new();
+        // A plain array takes the parts of a short key faster than a `SmallVec` does.
+        let (mut short, mut length, mut long) = ([0; SHORT_BYTES], 0, Vec::new());
         for part in parts {
-            bytes.extend_from_slice(part);
+            if let Some(room) = short.get_mut(length..length + part.len()) {
+                room.copy_from_slice(part);
+            } else {
+                if long.is_empty() {
+                    long.reserve(2 * SHORT_BYTES + part.len());
+                    long.extend_from_slice(&short[..length]);
+                }
+                long.extend_from_slice(part);
+            }
+            length += part.len();
         }
-        let (mut start, length) = ([0; 8], bytes.len().min(8));
-        start[..length].copy_from_slice(&bytes[..length]);
-        let start = u64::from_be_bytes(start);
+        let start = long.first_chunk().or(short.first_chunk());
+        let start = u64::from_be_bytes(*start.expect("the array has more than eight bytes"));
+        let bytes = if long.is_empty() {
+            SmallVec::from_buf_and_len(short, length)
+        } else {
+            SmallVec::from_vec(long)
+        };
         Self { start, bytes }
     }
 }
