@@ -148,7 +148,7 @@ fn part_of<'a>(
 /// Otherwise returns a tick that has ended, and that is at least the tick of every earlier save of
 /// the key.
 async fn check_forgotten(holders: &Holders, part: &Part, key: &str) -> Result<Tick, String> {
-    let (survey, _) = holders.first_survey().await?;
+    let (survey, _) = holders.full_survey().await?;
     let request = BackupRequest::Journal(JournalRequest {
         names: BTreeSet::new(),
         from: None,

@@ -30,7 +30,7 @@ pub(super) async fn check(
     printer: &mut Printer<'_>,
 ) -> Result<ArchiverState, ArchiveError> {
     let mut catalogs = Catalog::load_all(store, WallTime(0)).await?;
-    let (mut survey, mut regions) = holders.first_survey().await?;
+    let (mut survey, mut regions) = holders.full_survey().await?;
     check_nodes(&survey).await?;
     let cluster = cluster_facts(holders, &regions);
     catalogs.retain(|it| !it.coverage.cluster.groups.is_disjoint(&cluster.groups));
@@ -40,7 +40,7 @@ pub(super) async fn check(
         printer.line("the cluster is new and paused; its history begins when it runs");
         while is_paused(&survey) {
             sleep(REVIEW_EVERY).await;
-            (survey, regions) = holders.first_survey().await.unwrap_or((survey, regions));
+            (survey, regions) = holders.full_survey().await.unwrap_or((survey, regions));
         }
     }
     let groups: Vec<_> = cluster.groups.iter().map(String::as_str).collect();

@@ -116,9 +116,9 @@ impl Holders {
         holders
     }
 
-    /// Returns the first survey, and the set of regions. Repeats the survey for a while if some
-    /// nodes do not answer.
-    pub(crate) async fn first_survey(&self) -> Result<(Arc<ClusterData>, RegionSet), String> {
+    /// Returns a survey, and the set of regions. Repeats the survey for a while if some nodes do
+    /// not answer.
+    pub(crate) async fn full_survey(&self) -> Result<(Arc<ClusterData>, RegionSet), String> {
         let deadline = Instant::now() + 3 * SURVEY_TIMEOUT;
         loop {
             let survey = self.survey().await;

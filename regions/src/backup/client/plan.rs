@@ -35,7 +35,7 @@ impl<'a> BackupPlan<'a> {
         arguments: &'a BackupArguments,
     ) -> Result<Self, String> {
         let (config, scope) = (&holders.config, &arguments.scope);
-        let (survey, regions) = holders.first_survey().await?;
+        let (survey, regions) = holders.full_survey().await?;
         let is_unknown = |it: &&String| !regions.regions.contains_key(it.as_str());
         if let Some(unknown) = scope.regions.iter().find(is_unknown) {
             return Err(format!("the cluster has no region {unknown:?}"));
@@ -68,7 +68,7 @@ impl<'a> BackupPlan<'a> {
     /// Returns a name that the options select, and that has got its first data since this plan was
     /// made. A moment without that name might have only one half of a payment.
     pub(crate) async fn new_name(&self) -> Result<Option<String>, String> {
-        let (survey, arguments) = (self.holders.survey().await, self.arguments);
+        let (survey, _) = self.holders.full_survey().await?;
         let stored = survey.nodes.iter().flat_map(|(_, it)| &it.stored);
         let new: BTreeSet<_> = stored.filter(|it| !self.all.contains(*it)).collect();
         let all = self
@@ -77,7 +77,7 @@ impl<'a> BackupPlan<'a> {
             .chain(new.iter().copied())
             .cloned()
             .collect();
-        let chosen = choose(arguments, &all, &survey, &self.holders.config)?;
+        let chosen = choose(self.arguments, &all, &survey, &self.holders.config)?;
         Ok(chosen.into_iter().find(|it| new.contains(it)))
     }
 

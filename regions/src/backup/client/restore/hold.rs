@@ -101,7 +101,7 @@ pub(super) async fn abandon(
     selection: &Selection,
     printer: &mut Printer<'_>,
 ) -> Result<(), String> {
-    let (survey, _) = holders.first_survey().await?;
+    let (survey, _) = holders.full_survey().await?;
     let known = survey.nodes.iter();
     let known = known.flat_map(|(_, it)| it.names.keys().chain(&it.stored));
     let chosen = selection.choose(known, "the cluster")?;

@@ -87,7 +87,7 @@ impl RestorePlan {
                 None => format!("the backup has no key {key:?}; `quorate export` lists its actors"),
             });
         }
-        let (survey, regions) = holders.first_survey().await?;
+        let (survey, regions) = holders.full_survey().await?;
         let served = survey
             .nodes
             .iter()
