@@ -18,6 +18,8 @@ mod rules;
 mod seams;
 #[path = "tidy/sources.rs"]
 mod sources;
+#[path = "tidy/staging.rs"]
+mod staging;
 #[path = "tidy/type_names.rs"]
 mod type_names;
 
