@@ -9,7 +9,7 @@ use crate::actor::context::Context;
 use crate::actor::request::{IncomingMethod, stored_name};
 use crate::message::Message;
 use crate::message::schema::Schema;
-use crate::storage::{AnyValue, Callback};
+use crate::storage::{AnswerForm, AnyValue, Callback};
 
 /// The largest encoded size of the arguments of a reminder, a durable message or an effect.
 pub(super) const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
@@ -81,6 +81,7 @@ impl Callback {
         check_transparent(answer)?;
         Ok(Self {
             method: method.to_owned(),
+            form: AnswerForm::Typed,
             actor: None,
             value: None,
         })

@@ -17,7 +17,8 @@ use crate::header::ref_name::{Named, RefName};
 use crate::message::Message;
 use crate::message::form::Form;
 use crate::storage::{
-    AnyValue, Callback, EntryChange, SaveError, SavedMessage, StoredState, UnsentMessage,
+    AnswerForm, AnyValue, Callback, EntryChange, MessageKind, SaveError, SavedMessage, StoredState,
+    UnsentMessage,
 };
 
 /// A message that an actor `A` can [send durably](Saving::send): a [`Request`] for the method `M`,
@@ -221,12 +222,10 @@ impl EncodedMessage {
     /// Names the method of the sender that gets the reply. Its arguments are `value` and then an
     /// `AnyAnswer`.
     #[must_use]
-    pub fn then_undecoded(mut self, method: &str, value: AnyValue) -> Self {
-        if let Ok((_, message)) = &mut self.1 {
-            message.attach().is_undecoded = true;
-        }
+    pub fn then_undecoded(self, method: &str, value: AnyValue) -> Self {
         self.with_callback(Ok(Callback {
             method: method.to_owned(),
+            form: AnswerForm::Undecoded,
             actor: None,
             value: Some(value),
         }))
@@ -234,7 +233,7 @@ impl EncodedMessage {
 
     fn with_callback(self, callback: Result<Callback, String>) -> Self {
         let parts = self.1.and_then(|(to, mut message)| {
-            message.attach().callback = Some(callback?);
+            message.kind = MessageKind::Call(Box::new(callback?));
             Ok((to, message))
         });
         Self(self.0, parts)
@@ -243,9 +242,9 @@ impl EncodedMessage {
     fn into_change(self, sender: &Header) -> Result<EntryChange, SaveError> {
         let refused = |why: &str| SaveError::Failed(refusal(self.0, why));
         let (to, mut message) = self.1.map_err(|why| refused(&why))?;
-        if let Some(callback) = (message.attachment.as_mut()).and_then(|it| it.callback.as_mut()) {
+        if let Some(caller) = message.caller_mut() {
             let why = "only a singleton, a keyed actor or a child of a cluster can get its reply";
-            callback.actor = Some(sender.named().ok_or_else(|| refused(why))?.name.clone());
+            *caller = Some(sender.named().ok_or_else(|| refused(why))?.name.clone());
         }
         Ok(EntryChange::Send(UnsentMessage::new(to, message.traced())))
     }

@@ -110,6 +110,9 @@ pub use crate::storage::{
     ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId,
 };
 
+// The format of records during an upgrade.
+pub use crate::storage::RecordFormat;
+
 // Indexes.
 pub use self::index_rows::{
     BorrowedKey, decode_key, decode_value, encode_key, encode_value, index_types, row_schema,
@@ -127,11 +130,11 @@ pub use crate::durable::effects::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
 // Steps of workflows, whose types their actor does not know.
-pub use self::steps::{SavedTrace, convert_any, read_any, without_requests, workflow_types};
+pub use self::steps::{convert_any, read_any, without_requests, workflow_types};
 pub use crate::durable::autosave::Autosaved;
 pub use crate::durable::effects::UnsavedEffect;
 pub use crate::durable::sends::EncodedMessage;
-pub use crate::storage::{AnyAnswer, AnyValue};
+pub use crate::storage::{AnyAnswer, AnyValue, SavedTrace};
 
 // Calls in JSON.
 pub use self::calls::{

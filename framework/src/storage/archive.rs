@@ -7,8 +7,7 @@
 use bytes::Bytes;
 
 use super::entries::{SpaceKind, StoredTail};
-use super::record::PackedInput;
-use super::{Contents, EFFECT_RECEIVER, RowKey, SpaceId, StoredState, UnsentFacts, UnsentMessage};
+use super::{Contents, RowKey, SpaceId, StoredState, UnsentFacts, UnsentMessage};
 
 /// The parts of a confirmed record.
 #[derive(Debug, Default)]
@@ -89,17 +88,13 @@ impl StoredState {
 
 impl UnsentFacts {
     /// Reads the entry of the message or the effect with this number.
-    pub fn of_entry(number: u64, value: Bytes) -> Option<Self> {
-        let key = Bytes::copy_from_slice(&number.to_be_bytes());
-        let (unsent, _) = UnsentMessage::decode_all(0, &[(key, value)])?.pop()?;
-        Some(Self::of(unsent))
+    pub fn of_entry(number: u64, value: &[u8]) -> Option<Self> {
+        UnsentMessage::of_entry(&number.to_be_bytes(), value).map(Self::of)
     }
 }
 
 /// Returns the number and the value of an entry of an outbox, if it is an effect.
 fn effect(key: &[u8], value: Option<&[u8]>) -> Option<(u64, Bytes)> {
-    let (number, value) = (u64::from_be_bytes(key.try_into().ok()?), value?);
-    let receiver = PackedInput(value).bytes()?;
-    (receiver.starts_with(EFFECT_RECEIVER.as_bytes()))
-        .then(|| (number, Bytes::copy_from_slice(value)))
+    let unsent = UnsentMessage::of_entry(key, value?).filter(|it| it.effect.is_some())?;
+    Some((unsent.mark.number, Bytes::copy_from_slice(value?)))
 }

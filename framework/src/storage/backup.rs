@@ -12,8 +12,8 @@ use super::entries::{PAGE_ROWS_MAX, Space, SpaceKind, Spaces, Tail};
 use super::record::{Extras, KeyReceipts, ReplyFacts};
 use super::tables::StoredTable;
 use super::{
-    Contents, ROW_KEY_BYTES_MAX, RowKey, RowRange, RowSpace, SaveError, SavedEntries, SpaceId,
-    StoredState, UnsentFacts, UnsentMessage,
+    Contents, ROW_KEY_BYTES_MAX, RecordFormat, RowKey, RowRange, RowSpace, SaveError, SavedEntries,
+    SpaceId, StoredState, UnsentFacts, UnsentMessage,
 };
 
 /// The limit on the total size of the schemas that an `EntryReader` keeps for one actor.
@@ -135,13 +135,10 @@ impl EntryReader {
                 EntryContent::Other
             }
             (Some(SpaceKind::Outbox { .. }), _) if value.is_empty() => EntryContent::Confirmation,
-            (Some(SpaceKind::Outbox { life, .. }), _) => {
-                UnsentMessage::decode_all(life, &[(key, value)])
-                    .and_then(|mut all| all.pop())
-                    .map_or(EntryContent::Other, |(it, _)| {
-                        EntryContent::Unsent(UnsentFacts::of(it))
-                    })
-            }
+            (Some(SpaceKind::Outbox { .. }), _) => UnsentMessage::of_entry(&key, &value)
+                .map_or(EntryContent::Other, |it| {
+                    EntryContent::Unsent(UnsentFacts::of(it))
+                }),
             (Some(SpaceKind::Expiring { .. }), _) => (self.receipts.facts_of_entry(&key, &value))
                 .map_or(EntryContent::Other, EntryContent::Reply),
             _ => EntryContent::Other,
@@ -154,10 +151,10 @@ impl EntryReader {
         (key, value): (&Bytes, &Bytes),
         names: &BTreeMap<String, String>,
     ) -> Option<Bytes> {
-        let entry = (!names.is_empty()).then(|| (key.clone(), value.clone()))?;
-        let (mut unsent, _) = UnsentMessage::decode_all(0, &[entry])?.pop()?;
+        (!names.is_empty()).then_some(())?;
+        let mut unsent = UnsentMessage::of_entry(key, value)?;
         unsent.readdress(names);
-        Some(unsent.entry().1)
+        Some(unsent.entry(RecordFormat::of_entry(value)).1)
     }
 
     fn kind(&self, space: usize) -> Option<SpaceKind> {
@@ -210,11 +207,11 @@ impl RestoredRecord {
         let spaces = &self.contents.extras.spaces;
         let space = spaces.0.get(space).filter(|_| is_key(&key))?;
         if let Some((_, wants_answer)) = self.dropped.as_mut().filter(|it| it.0 == space.id) {
-            let unsent = UnsentMessage::decode_all(0, &[(key.clone(), value)]);
-            let Some(rest) = unsent.and_then(|mut it| it.pop()?.0.into_dropped()) else {
+            let unsent = UnsentMessage::of_entry(&key, &value);
+            let Some(rest) = unsent.and_then(UnsentMessage::into_dropped) else {
                 return Some(self.tail.bytes());
             };
-            (value, *wants_answer) = (rest.entry().1, true);
+            (value, *wants_answer) = (rest.entry(self.contents.format).1, true);
         }
         if space.has_rows {
             rows.push(((space.id, key), Some(value)));

@@ -38,7 +38,9 @@ pub struct UnsentFacts {
     pub saved_at: SystemTime,
     /// The name and the key of the receiver.
     pub receiver: (String, String),
-    /// The receiver's method.
+    /// Whether this is an effect, whose receiver is a function.
+    pub is_effect: bool,
+    /// The receiver's method, or the kind of the effect.
     pub method: String,
     /// The arguments with their schema.
     pub arguments: StoredState,
@@ -141,13 +143,14 @@ impl SavedEntries {
 
 impl UnsentFacts {
     pub(super) fn of(unsent: UnsentMessage) -> Self {
-        let (number, (name, key)) = (unsent.mark.number, unsent.to.parts());
-        let effect = unsent.effect.as_ref().filter(|it| it.then.is_empty());
+        let number = unsent.mark.number;
+        let effect = unsent.effect.as_ref().filter(|it| it.then.is_none());
         Self {
             gave_up: effect.and_then(|it| GaveUp::of_answer(it.answer.as_ref()?)),
             number,
             saved_at: time_of(saved_at(number)),
-            receiver: (name.to_owned(), key.to_owned()),
+            receiver: unsent.to.shown(),
+            is_effect: unsent.effect.is_some(),
             method: unsent.message.method,
             arguments: unsent.message.arguments,
         }

@@ -64,9 +64,9 @@ pub use self::inspect::{EntryFacts, SavedEntries, UnsentFacts};
 pub use self::open_record::REMINDERS_MAX;
 pub(crate) use self::open_record::{MakeCourier, OpenRecord, RecordWrite};
 pub(crate) use self::outbox::{
-    BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, EffectJob,
-    EffectOutcome, ItemBatch, ItemRefusal, Mark, Receivers, SUPERSEDED, SavedEffect, SendBatch,
-    UnsentMessage, saved_at,
+    BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, Destination, DurableReceiver,
+    EffectJob, EffectOutcome, ItemBatch, ItemRefusal, Mark, Receivers, SUPERSEDED, SavedEffect,
+    SendBatch, UnsentMessage, saved_at,
 };
 pub use self::outbox::{
     CourierActivity, CourierPause, DurableAttempt, EFFECT_RECEIVER, GaveUp, MarkHolder, MarkQuery,
@@ -76,10 +76,10 @@ pub(crate) use self::pauses::backoff;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::{Receipts, ReceivedAttempt};
 pub(crate) use self::record::{
-    AttemptAnswer, Callback, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedCall,
-    Reminder, Risk, SavedMessage, digest,
+    AnswerForm, AttemptAnswer, Callback, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX,
+    MessageKind, ReceivedCall, Reminder, Risk, SavedMessage, digest,
 };
-pub use self::record::{ReminderFacts, ReplyFacts};
+pub use self::record::{RecordFormat, ReminderFacts, ReplyFacts, SavedTrace};
 pub use self::restore_hold::RestoreHold;
 pub use self::stored::StoredState;
 pub(crate) use self::stored::archive_of;

@@ -10,8 +10,8 @@ use super::clock::{ClockReading, millis_of};
 use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
 use super::record::{Extras, KeyReceipt, TableNumbers, risk};
 use super::{
-    Change, Contents, Courier, EntryChange, Reminder, RestoreHold, SaveError, SaveGate, SpaceId,
-    StateStore, StoredState, StoredTable, Storing,
+    Change, Contents, Courier, EntryChange, RecordFormat, Reminder, RestoreHold, SaveError,
+    SaveGate, SpaceId, StateStore, StoredState, StoredTable, Storing,
 };
 use crate::header::exit::ExitReason;
 use crate::mutations::ActorMutation;
@@ -38,6 +38,8 @@ pub(crate) struct OpenRecord {
     extras: Option<Box<Extras>>,
     /// The number of the write that has made those contents.
     number: u64,
+    /// The format of those contents. No write goes back behind it.
+    format: RecordFormat,
     /// The entries, and the task that writes rows and sends messages. Created on first use.
     entries: Option<(Arc<ActorEntries>, ScopedTask)>,
     /// `None` if the outbox must not be delivered.
@@ -57,6 +59,7 @@ impl OpenRecord {
             state: None,
             extras: None,
             number: 0,
+            format: RecordFormat::default(),
             entries: None,
             courier,
             is_shared: false,
@@ -137,7 +140,7 @@ impl OpenRecord {
 
     /// Makes the result of a write the present contents.
     pub(crate) fn accept(&mut self, saved: Contents) {
-        (self.state, self.number) = (saved.state, saved.number);
+        (self.state, self.number, self.format) = (saved.state, saved.number, saved.format);
         self.extras = (saved.extras != *NO_EXTRAS).then(|| Box::new(saved.extras));
     }
 
@@ -158,6 +161,7 @@ impl OpenRecord {
             state: self.state.as_ref().filter(|_| keeps_state).cloned(),
             extras: self.extras().clone(),
             number: self.number + 1,
+            format: self.format(),
         };
         let moves_receipts = self.moves_receipts(&changes);
         if self.entries.is_none()
@@ -309,6 +313,11 @@ impl OpenRecord {
             }
         });
         self.entries = Some((entries, task));
+    }
+
+    /// Returns the format of the next write.
+    pub(crate) fn format(&self) -> RecordFormat {
+        self.format.max(self.store.record_format())
     }
 
     pub(crate) fn store(&self) -> &Arc<dyn StateStore> {

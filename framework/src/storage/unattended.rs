@@ -14,10 +14,9 @@ use tokio::time::{Instant, timeout_at};
 use super::entries::EntryChange;
 use super::record::PackedInput;
 use super::{
-    Change, Courier, CourierActivity, CourierPause, EffectOutcome, GaveUp, Mark, MarkQuery,
-    OpenRecord, SaveError, StateStore, StoredState, UnsentMessage,
+    Change, Courier, CourierActivity, CourierPause, Destination, EffectOutcome, GaveUp, Mark,
+    MarkQuery, OpenRecord, SaveError, StateStore, StoredState, UnsentMessage,
 };
-use crate::header::ref_name::RefName;
 
 /// The interval at which `empty_outbox` asks whether its courier must end to make room for others.
 const YIELD_CHECK: Duration = Duration::from_secs(1);
@@ -26,7 +25,9 @@ const YIELD_CHECK: Duration = Duration::from_secs(1);
 /// (the queue within the outbox) and the number of the first effect. Each result is read only when
 /// it is saved, because a restore may withdraw it until then (F14).
 #[derive(Debug, Default)]
-pub struct EffectResults(BTreeMap<(u128, RefName, u64), watch::Receiver<Option<EffectOutcome>>>);
+pub struct EffectResults(
+    BTreeMap<(u128, Destination, u64), watch::Receiver<Option<EffectOutcome>>>,
+);
 
 /// See [`deliver_unsent`](crate::host::deliver_unsent).
 pub(crate) async fn empty_outbox(
@@ -78,7 +79,7 @@ pub async fn drop_unsent(
 impl EffectResults {
     pub(crate) fn add(
         &mut self,
-        lane: RefName,
+        lane: Destination,
         (life, first): (u128, u64),
         outcome: watch::Receiver<Option<EffectOutcome>>,
     ) {
@@ -103,7 +104,7 @@ impl EffectResults {
             let (last, answer) = outcome.clone()?.ok()?;
             // A restore cannot withdraw a result that the node has already dropped. Such a result
             // is therefore not used for an effect that reports items, which a restore may undo.
-            (it.mark.number <= last && (*is_kept || !it.reports_items())).then_some(answer)
+            (it.mark.number <= last && (*is_kept || it.items().is_none())).then_some(answer)
         };
         match end_unsent(store, &|it| answer(it).is_some(), &answer).await? {
             (_, 0) => Ok(()),

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{EFFECT_RECEIVER, EntryContent, UnsentFacts};
+use quorate::host::{EntryContent, UnsentFacts};
 use serde_json::json;
 use tempfile::NamedTempFile;
 
@@ -99,9 +99,7 @@ impl OpenWork {
     pub(super) fn end_actor(&mut self, owner: &ItemId) -> Result<(), ArchiveError> {
         self.has_dropped_last = false;
         match self.last.take() {
-            Some(it) if it.receiver.0.starts_with(EFFECT_RECEIVER) => {
-                self.add(WorkStage::OpenEffect, owner, it)
-            }
+            Some(it) if it.is_effect => self.add(WorkStage::OpenEffect, owner, it),
             Some(it) => self.add(WorkStage::Message, owner, it),
             None => Ok(()),
         }
@@ -168,7 +166,7 @@ impl OpenWork {
                     && id.tick > moment.tick
                     && !is_known
                     && !is_hidden
-                    && let Some(effect) = UnsentFacts::of_entry(*number, entry)
+                    && let Some(effect) = UnsentFacts::of_entry(*number, &entry)
                     && WallTime::from(effect.saved_at) >= lately
                 {
                     self.add(WorkStage::LaterEffect, &id, effect)?;

@@ -51,7 +51,7 @@ pub(crate) use shown_entries::{NOT_WAITING, ShownEntries, TablePosition, check_d
 #[cfg(feature = "cli")]
 pub(crate) use shown_entries::{REPLIES, ShownMessage};
 pub(crate) use start_notes::StartNotes;
-pub(crate) use store::{LeaseStore, StateRows, StoreRequest, Task, stored};
+pub(crate) use store::{LeaseStore, OwnFormat, StateRows, StoreRequest, Task, stored};
 pub(crate) use unsent::{UnsentAnswer, UnsentRequest};
 
 /// The reason why a cluster refuses a spec whose store only one machine can reach.

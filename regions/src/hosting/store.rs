@@ -2,11 +2,13 @@
 //! but passes each request to the singleton manager, which keeps the lease for this node.
 
 use std::pin::Pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::SystemTime;
 
 use quorate::durable::{SaveError, StateStore, StoredState, Storing};
-use quorate::host::{AdmissionQueue, ClockFuture, RestoreHold, RowStore, WaitingWork, WallClock};
+use quorate::host::{
+    AdmissionQueue, ClockFuture, RecordFormat, RestoreHold, RowStore, WaitingWork, WallClock,
+};
 use tokio::sync::oneshot;
 
 use crate::cluster_time::ClusterTime;
@@ -74,7 +76,21 @@ pub(crate) struct LeaseStore {
     /// Set when an operator stops the actor, so that the actor's end does not count as a failure.
     pub(crate) operator_stop: OnceLock<()>,
     pub(crate) hold: Arc<LeaseHold>,
+    pub(crate) format: OwnFormat,
     send: SendRequest,
+}
+
+/// Tells the format in which this node writes records. It does not keep the replica open, because a
+/// ref to an actor may keep the actor's store for long.
+#[derive(Clone)]
+pub(crate) struct OwnFormat(pub(crate) Weak<OwnReplica>);
+
+impl OwnFormat {
+    pub(crate) fn get(&self) -> RecordFormat {
+        let replica = self.0.upgrade();
+        let written = replica.and_then(|it| Some(it.borrow().as_ref()?.format_version()));
+        crate::upgrade::record_format(written)
+    }
 }
 
 type SendRequest = Arc<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>;
@@ -86,7 +102,7 @@ impl LeaseStore {
         starts: Arc<StartNotes>,
         (problems, queue): (Arc<LeaseProblems>, Arc<AdmissionQueue>),
         (rows, journal): (Option<Arc<dyn StateRows>>, Option<Arc<LeaseJournal>>),
-        form: &'static HoldForm,
+        (form, format): (&'static HoldForm, OwnFormat),
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
         Self {
@@ -100,6 +116,7 @@ impl LeaseStore {
             rows,
             journal,
             operator_stop: OnceLock::new(),
+            format,
             send: Arc::new(send),
         }
     }
@@ -211,6 +228,10 @@ impl StateStore for LeaseStore {
 
     fn restore_hold(&self) -> Option<&RestoreHold> {
         Some(&self.hold.actors)
+    }
+
+    fn record_format(&self) -> RecordFormat {
+        self.format.get()
     }
 
     fn is_being_replaced(&self) -> bool {

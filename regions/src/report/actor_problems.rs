@@ -215,7 +215,7 @@ impl ProblemTable {
     /// failed delivery postpones a reminder, which would make the answer look younger. So the known
     /// waiting time is kept for as long as the first answer has failures.
     pub(crate) fn note_answers(&mut self, now: WallTime, key: &str, reminders: &[ReminderFacts]) {
-        let mut answers = reminders.iter().filter(|it| it.is_answer());
+        let mut answers = reminders.iter().filter(|it| it.is_answer);
         let known = self.waiting.of(WorkSource::Reminders, key).first();
         let work = answers.next().map(|first| {
             let due = WallTime::from(first.due).min(now).0;
@@ -376,7 +376,7 @@ fn problem_of(reminder: &ReminderFacts) -> Option<ActorProblem> {
 
 impl Noted {
     fn of(reminder @ ReminderFacts { name, method, .. }: &ReminderFacts) -> Self {
-        let work = reminder.is_answer().then_some(WaitingKind::Answer);
+        let work = reminder.is_answer.then_some(WaitingKind::Answer);
         let detail = match work {
             Some(_) => format!("{ANSWER} for the method `{method}`"),
             None => format!("the reminder {name:?} for the method `{method}`"),
@@ -420,6 +420,7 @@ mod tests {
             failures,
             is_unreadable: false,
             is_suspect: false,
+            is_answer: false,
         }]
     }
 

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use quorate::durable::{SaveError, StateStore, StoredState, Storing};
 use quorate::host::{
-    AdmissionQueue, Mutex, RestoreHold, RowStore, SlotKind, StateIndexes, StoreSlot, WaitingWork,
-    WallClock,
+    AdmissionQueue, Mutex, RecordFormat, RestoreHold, RowStore, SlotKind, StateIndexes, StoreSlot,
+    WaitingWork, WallClock,
 };
 use tokio::sync::oneshot;
 
-use crate::hosting::{LeaseHold, LeaseStore};
+use crate::hosting::{LeaseHold, LeaseStore, OwnFormat};
 use crate::lease::{STATE_BYTES_MAX, State};
 use crate::mutations::Mutation;
 use crate::persistence::{KeyIndexes, LastRecord, RunningKey, ShardRecords, record_of, stored};
@@ -25,6 +25,7 @@ pub(crate) struct KeyStore {
     shared: Arc<Shared>,
     clock: Arc<dyn WallClock>,
     hold: Arc<LeaseHold>,
+    format: OwnFormat,
     /// Ends the actor's lease if the actor drops a save before its result is known.
     validity: Arc<KeyValidity>,
     is_keyed: bool,
@@ -104,6 +105,7 @@ impl KeyStore {
             shared,
             clock: shard.clock(),
             hold: Arc::clone(&shard.hold),
+            format: shard.format.clone(),
             validity,
             is_keyed,
             indexes,
@@ -243,6 +245,10 @@ impl StateStore for KeyStore {
 
     fn restore_hold(&self) -> Option<&RestoreHold> {
         Some(&self.hold.actors)
+    }
+
+    fn record_format(&self) -> RecordFormat {
+        self.format.get()
     }
 
     fn is_being_replaced(&self) -> bool {

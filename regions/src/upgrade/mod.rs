@@ -15,6 +15,8 @@ pub(crate) use words::{NO_SUCH_CHILD, REFUSED_CREDENTIAL, refuses_credential, sa
 
 use std::collections::BTreeMap;
 
+use quorate::host::RecordFormat;
+
 use crate::format::{self, FormatVersion};
 use crate::id::MemberName;
 use crate::lease::{Request, RequestKind};
@@ -27,6 +29,15 @@ const WAY_OUT: &str = "Quorate 0.1.5 runs only beside 0.1.4. Upgrade all nodes t
 /// misread (K21). The result never becomes false again.
 pub(crate) fn is_complete(written: FormatVersion) -> bool {
     written > FormatVersion::BASELINE
+}
+
+/// Returns the format of the records and messages of a node whose replica writes this format.
+pub(crate) fn record_format(written: Option<FormatVersion>) -> RecordFormat {
+    if written.is_some_and(is_complete) {
+        RecordFormat::Typed
+    } else {
+        RecordFormat::Previous
+    }
 }
 
 /// Returns whether a message must be refused because its sender may not know the format that is

@@ -20,7 +20,7 @@ use crate::message::schema::CallConversions;
 use crate::message::{Body, Message, decode_reply};
 use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::panics;
-use crate::storage::DurableAttempt;
+use crate::storage::{DurableAttempt, MessageKind};
 
 impl<A: Actor> ActorCell<A> {
     /// Finds the requested method. Checks that the call is admitted and that the mailbox has room,
@@ -149,13 +149,13 @@ impl<A: Actor> ActorCell<A> {
     ) -> Result<(), Refusal> {
         let attempt = decode_reply::<DurableAttempt>(body).ok();
         let attempt = attempt.filter(|_| head.shape == DurableAttempt::SHAPE && port.is_call());
+        let attempt = attempt.and_then(|mut it| Some((it.take_message()?, it)));
         let attempt = self
             .check_room(has_room)
             .and(attempt.ok_or(Refusal::Malformed));
-        let mut attempt = attempt.inspect_err(|_| port.defuse())?;
-        let (message, system) = (attempt.take_message(), self.system());
-        let is_release = attempt.is_release;
-        let is_allowed = message.attachment.is_none() || port.is_trusted();
+        let (message, attempt) = attempt.inspect_err(|_| port.defuse())?;
+        let (is_release, system) = (attempt.is_release, self.system());
+        let is_allowed = message.kind == MessageKind::Plain || port.is_trusted();
         let reply = method_of::<A>(&message.method).map(|it| (it.reply, it.not_found));
         let call = OnceDelivery::durable(attempt, (&message, reply), port);
         if !is_allowed {

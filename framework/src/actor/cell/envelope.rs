@@ -59,11 +59,11 @@ pub(crate) struct Stamp {
 impl Stamp {
     /// Puts a durable message into the trace in which it was saved.
     pub(crate) fn take_saved_trace(stamp: &mut Option<PoolBox<Self>>, message: &SavedMessage) {
-        if let Some((parent, trace_state)) = message.trace() {
+        if let Some((parent, trace_state)) = message.trace.as_ref().map(|it| it.parent()) {
             *stamp = Some(PoolBox::new(Self {
                 sent: stamp.as_ref().and_then(|it| it.sent),
                 trace: Some(parent),
-                trace_state,
+                trace_state: trace_state.map(Box::from),
             }));
         }
     }

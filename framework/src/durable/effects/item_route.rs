@@ -16,7 +16,7 @@ use crate::message::Body;
 use crate::message::schema::{Schema, Subject};
 use crate::storage::{
     BatchFault, Callback, DurableAttempt, DurableReceiver, EffectJob, Mark, Receivers as _,
-    SavedMessage, SendBatch, StoredState, StoredTypes,
+    SendBatch, StoredState, StoredTypes,
 };
 
 /// The pause before a batch is sent again to an actor that is busy or is restarting.
@@ -42,7 +42,7 @@ impl ItemRoute {
     /// Returns the route for the first effect of a job, or `None` if that effect streams no items.
     pub(super) fn of(system: &System, job: &EffectJob, progress: &Arc<Notify>) -> Option<Self> {
         let effect = job.batch.messages.first()?;
-        let callback = effect.message.callback()?.clone();
+        let callback = effect.items()?.clone();
         let named = callback.actor.as_ref().and_then(|it| system.named(it));
         let actor = job.unnamed_sender.clone().or(named.map(Arc::from))?;
         let attempt = random() | 1;
@@ -76,10 +76,8 @@ impl ItemRoute {
 
     /// Sends a batch, and waits until the actor has saved it.
     pub(super) async fn send(&mut self, items: StoredState) -> Result<(), EffectError> {
-        let Callback { method, value, .. } = &self.callback;
-        let mut message = SavedMessage::answer(method, value.as_ref(), items);
-        message.attach().attempt = self.attempt;
-        let attempts = [DurableAttempt::of_items(self.effect, self.count, message)];
+        let message = self.callback.message(items, self.attempt);
+        let attempts = [DurableAttempt::of_items(self.effect, self.count, &message)];
         while let (_, Some(failure)) = self.actor.deliver(&attempts, self.lease.as_ref()).await {
             if failure.lacks_room {
                 return Err(EffectError::permanent(

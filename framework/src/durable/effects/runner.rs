@@ -21,7 +21,6 @@ use super::{EffectAttempt, EffectError, EffectFunction};
 use crate::actor::system::System;
 use crate::admission::unthrottled;
 use crate::header::open_work::WorkKind;
-use crate::header::ref_name::RefName;
 use crate::header::{WeakHeaderRef, panics};
 use crate::lease::Lease;
 use crate::mutations::ActorMutation;
@@ -29,7 +28,7 @@ use crate::runtime::erased::{BoxFuture, erased};
 use crate::runtime::lock::{Mutex, RwLock};
 use crate::runtime::log_limiter::log_limited;
 use crate::storage::{
-    BatchFailure, BatchFault, EffectJob, EffectOutcome, GaveUp, Mark, SavedMessage, StoredState,
+    BatchFailure, BatchFault, Destination, EffectJob, EffectOutcome, GaveUp, Mark, StoredState,
     UnsentMessage, saved_at,
 };
 
@@ -54,7 +53,7 @@ struct Runner {
 pub(super) struct JobSlot {
     pub(super) outcome: watch::Sender<Option<EffectOutcome>>,
     pub(super) lease: Option<Lease>,
-    pub(super) lane: RefName,
+    pub(super) lane: Destination,
     /// The start of the attempt, while a planned move should wait for it.
     pub(super) running_since: Option<Instant>,
     reports_items: bool,
@@ -206,7 +205,7 @@ impl Runner {
             lease: job.job.lease.clone(),
             lane: job.job.batch.to.clone(),
             running_since: None,
-            reports_items: job.effects()[0].reports_items(),
+            reports_items: job.effects()[0].items().is_some(),
         };
         if !jobs.add(facts, job, slot) {
             return Err("too many effects of its kind wait on this node");
@@ -240,14 +239,11 @@ impl Runner {
             let timer = self.metrics.begin();
             let result = tokio::select! {
                 biased;
-                result = self.attempt(system, &jobs).instrument(span.clone()) => result,
+                result = self.attempt(system, &jobs).instrument(span) => result,
                 Some(()) = self.cancelled(sole) => Err(EffectError::transient(CANCELLED)),
             };
             let (end, answer) = self.judge(result, sole);
             timer.end(end);
-            // Attach the effect's trace, so that the method which takes the answer continues it.
-            let answer =
-                answer.map(|it| span.in_scope(|| SavedMessage::new("", it).traced().arguments));
             self.publish(&jobs, &answer);
             tokio::task::coop::consume_budget().await;
         }
@@ -256,7 +252,10 @@ impl Runner {
     /// Completes if an attempt has only one effect, and that effect is cancelled. The cancellation
     /// shows as an outcome in the slot of the job.
     async fn cancelled(&self, sole: Option<&QueuedJob>) -> Option<()> {
-        let job = sole.filter(|it| it.effects()[0].message.attachment.is_some())?;
+        let job = sole.filter(|it| {
+            let effect = &it.effects()[0];
+            effect.effect_name().is_some() || effect.items().is_some()
+        })?;
         let mut outcome = self.jobs.lock().slot(job.facts().id)?.outcome.subscribe();
         outcome.wait_for(Option::is_some).await.ok().map(drop)
     }
@@ -319,7 +318,7 @@ impl Runner {
         }
         let was_doubted = effect.mark.number <= job.job.batch.doubted_up_to;
         let gave_up = GaveUp::new(key, error, error.may_have_happened || was_doubted);
-        if effect.answer_method().is_none() {
+        if effect.then().is_none() {
             let effect = settings.name;
             log_limited!(target: "quorate::dead_letter", WARN, "an effect was given up, and no method takes its answer", effect, gave_up = gave_up.to_string());
         }

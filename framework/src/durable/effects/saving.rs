@@ -16,8 +16,8 @@ use crate::id::random;
 use crate::message::schema::Schema;
 use crate::message::{EncodeError, Message, Storable};
 use crate::storage::{
-    AnyValue, Callback, EntryChange, GaveUp, SaveError, SavedEffect, SavedMessage, StoredState,
-    UnsentMessage,
+    AnswerForm, AnyValue, Callback, EntryChange, GaveUp, SaveError, SavedEffect, SavedMessage,
+    StoredState, UnsentMessage,
 };
 
 /// The longest idempotency key. Many providers have this limit too.
@@ -39,7 +39,6 @@ pub struct UnsavedEffect {
     /// The methods for the answer and for the items, or the reasons why they cannot be saved.
     then: Option<Result<Callback, String>>,
     items: Option<Result<Callback, String>>,
-    is_undecoded: bool,
 }
 
 /// A method of `A` that takes the answer of an effect with the output `O`. `Form` tells the methods
@@ -180,7 +179,6 @@ impl UnsavedEffect {
             name: None,
             then: None,
             items: None,
-            is_undecoded: false,
         }
     }
 
@@ -204,10 +202,9 @@ impl UnsavedEffect {
     #[must_use]
     pub fn then_undecoded(mut self, method: &str, value: AnyValue, key: String) -> Self {
         let callback = Callback::new(Ok(method), self.output);
-        let value = Some(value);
-        self.then = Some(callback.map(|it| Callback { value, ..it }));
+        let (form, value) = (AnswerForm::Undecoded, Some(value));
+        self.then = Some(callback.map(|it| Callback { form, value, ..it }));
         self.key.get_or_insert(key);
-        self.is_undecoded = true;
         self
     }
 
@@ -237,29 +234,22 @@ impl UnsavedEffect {
         if !(1..=KEY_BYTES_MAX).contains(&key.len()) {
             return Err(format!("its key must have 1 to {KEY_BYTES_MAX} bytes"));
         }
-        let mut message = SavedMessage::new(name, arguments).traced();
-        if let Some(name) = self.name {
-            if !(1..=KEY_BYTES_MAX).contains(&name.len()) {
-                return Err(format!("its name must have 1 to {KEY_BYTES_MAX} bytes"));
-            }
-            message.attach().effect_name = name;
+        if (self.name.as_ref()).is_some_and(|it| !(1..=KEY_BYTES_MAX).contains(&it.len())) {
+            return Err(format!("its name must have 1 to {KEY_BYTES_MAX} bytes"));
         }
-        if let Some(items) = self.items.transpose()? {
-            let actor = actor.named().map(|it| it.name.clone());
-            message.attach().callback = Some(Callback { actor, ..items });
-        }
-        let then = self.then.transpose()?;
-        let (then, value) = then.map(|it| (it.method, it.value)).unwrap_or_default();
-        if value.is_some() {
-            let attachment = message.attach();
-            (attachment.value, attachment.is_undecoded) = (value, self.is_undecoded);
-        }
+        let items = self.items.transpose()?.map(|items| Callback {
+            actor: actor.named().map(|it| it.name.clone()),
+            ..items
+        });
         let effect = SavedEffect {
             key,
             sequence: 0,
-            then,
+            name: self.name,
+            then: self.then.transpose()?,
+            items,
             answer: None,
         };
+        let message = SavedMessage::new(name, arguments).traced();
         Ok(UnsentMessage::of_effect(message, effect, is_ordered))
     }
 }

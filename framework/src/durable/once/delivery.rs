@@ -28,8 +28,8 @@ use crate::message::{Body, Message, decode_reply, encode};
 use crate::mutations::ActorMutation;
 use crate::runtime::lock::Mutex;
 use crate::storage::{
-    AttemptAnswer, DurableAttempt, IDEMPOTENCY_KEY_BYTES_MAX, ItemBatch, ReceivedAttempt,
-    ReceivedCall, SUPERSEDED, SaveError, SavedMessage,
+    AttemptAnswer, DurableAttempt, IDEMPOTENCY_KEY_BYTES_MAX, ItemBatch, MessageKind,
+    ReceivedAttempt, ReceivedCall, SUPERSEDED, SaveError, SavedMessage,
 };
 
 /// The most messages in the mailbox whose receipts are read ahead.
@@ -106,9 +106,11 @@ impl OnceDelivery {
     ) -> Arc<Self> {
         let reply = reply.filter(|_| !attempt.is_release);
         let address = reply.and_then(|it| ReturnAddress::of(message, it));
-        let attempt = match message.attachment.as_ref().map_or(0, |it| it.attempt) {
-            0 => ReceivedAttempt::Durable(attempt),
-            sender => {
+        let attempt = match message.kind {
+            MessageKind::Answer {
+                attempt: sender @ 1..,
+                ..
+            } => {
                 let batch = ItemBatch {
                     effect: attempt.mark(),
                     index: attempt.previous,
@@ -117,10 +119,11 @@ impl OnceDelivery {
                 };
                 ReceivedAttempt::Items(batch, sender)
             }
+            _ => ReceivedAttempt::Durable(attempt),
         };
         Arc::new(Self {
             return_address: address.map(Box::new),
-            is_reply: message.attachment.is_some() && message.callback().is_none(),
+            is_reply: matches!(message.kind, MessageKind::Answer { .. }),
             ..Self::of(attempt, None, caller)
         })
     }

@@ -52,7 +52,7 @@ pub(crate) fn carried_method(actor: &str, id: u64, body: &Body) -> Option<u64> {
     match id {
         ID => Some(decode_reply::<Attempt>(body).ok()?.id),
         DURABLE_ID => {
-            let message = decode_reply::<DurableAttempt>(body).ok()?.take_message();
+            let message = decode_reply::<DurableAttempt>(body).ok()?.take_message()?;
             Some(shape::message_id(actor, &message.method))
         }
         _ => None,

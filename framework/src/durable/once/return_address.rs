@@ -13,8 +13,8 @@ use crate::message::form::Form;
 use crate::message::schema::{OwnSchema, Schema};
 use crate::message::{Body, EncodeError};
 use crate::storage::{
-    AnyAnswer, AnyValue, Callback, Change, EntryChange, SaveError, SavedMessage, StoredState,
-    UnsentMessage,
+    AnswerForm, AnyAnswer, AnyValue, Callback, Change, EntryChange, SaveError, SavedMessage,
+    StoredState, UnsentMessage,
 };
 
 /// The schema of a method's reply, and the reply that says "not found" if the method has one.
@@ -24,7 +24,6 @@ pub(crate) type ReplyKind = (&'static Schema, Option<NotFoundReply>);
 pub(super) struct ReturnAddress {
     to: RefName,
     callback: Callback,
-    is_undecoded: bool,
     schema: &'static OwnSchema,
     not_found: Option<NotFoundReply>,
     reply: Arc<CallReply>,
@@ -37,7 +36,6 @@ impl ReturnAddress {
         Some(Self {
             to: callback.actor.clone()?,
             callback,
-            is_undecoded: message.attachment.as_ref()?.is_undecoded,
             schema: schema.own(),
             not_found,
             reply: Arc::default(),
@@ -90,7 +88,8 @@ impl ReturnAddress {
         cx.autosave()?.call = None;
         let turn = cx.turn()?;
         (turn.facts.is_durable_call, turn.facts.may_be_retried) = (true, turn.asks_for_retry);
-        let refusal = self.is_undecoded.then(|| turn.take_refusal()).flatten();
+        let is_undecoded = self.callback.form != AnswerForm::Typed;
+        let refusal = is_undecoded.then(|| turn.take_refusal()).flatten();
         let has_error = turn.facts.has_error();
         cx.verdict(false)?.write?;
         let answer = match (refusal, self.reply.get()) {
@@ -98,8 +97,7 @@ impl ReturnAddress {
             (Some(error), _) => StoredState::of(&AnyAnswer::Refusal(error.to_string())),
             (None, reply) => self.answer(reply.ok()?.as_bytes(), has_error),
         };
-        let Callback { method, value, .. } = &self.callback;
-        let message = SavedMessage::answer(method, value.as_ref(), answer).traced();
+        let message = self.callback.message(answer, 0).traced();
         let send = EntryChange::Send(UnsentMessage::new(self.to.clone(), message));
         cx.autosave()?.staged.changes.push(Change::Entry(send));
         Some(())
@@ -107,10 +105,10 @@ impl ReturnAddress {
 
     fn answer(&self, reply: &[u8], is_error: bool) -> StoredState {
         let any = || AnyValue::new(&self.schema.text, reply);
-        match (self.is_undecoded, is_error) {
-            (false, _) => StoredState::with_schema(self.schema, reply),
-            (true, false) => StoredState::of(&AnyAnswer::Value(any())),
-            (true, true) => StoredState::of(&AnyAnswer::Error(any())),
+        match (self.callback.form, is_error) {
+            (AnswerForm::Typed, _) => StoredState::with_schema(self.schema, reply),
+            (_, false) => StoredState::of(&AnyAnswer::Value(any())),
+            (_, true) => StoredState::of(&AnyAnswer::Error(any())),
         }
     }
 }

@@ -197,12 +197,12 @@ impl<'a> Draft<'a> {
             let staying = spaces.filter(|it| !it.has_rows && it.id != space);
             let staying: usize = staying.map(|it| self.known.tail.bytes_of(it.id)).sum();
             let room = self.bytes_max.saturating_sub(staying);
-            let mut outbox = self.entries.outbox.lock();
+            let (mut outbox, format) = (self.entries.outbox.lock(), self.next.format);
             outbox.save_answers(|it, answer| {
                 (self.next).take_answer(it, answer, (self.now, serving), room)
             });
             if outbox.has_unsaved_given_up() {
-                for (key, value) in outbox.save_given_up(self.room_for_answers()) {
+                for (key, value) in outbox.save_given_up(self.room_for_answers(), format) {
                     self.set(space, key, Some(value));
                 }
             }
@@ -210,7 +210,7 @@ impl<'a> Draft<'a> {
                 self.set(space, key, value);
             }
             if outbox.unsaved_answers() > 0 {
-                for (key, value) in outbox.keep_answers(self.room_for_answers()) {
+                for (key, value) in outbox.keep_answers(self.room_for_answers(), format) {
                     self.set(space, key, Some(value));
                 }
             }
@@ -273,7 +273,7 @@ impl<'a> Draft<'a> {
         let space;
         (space, unsent.mark) = self.next.extras.spaces.advance_outbox(self.now.latest);
         self.next.extras.effects.add(&mut unsent, self.now);
-        self.add(space, unsent.entry());
+        self.add(space, unsent.entry(self.next.format));
         self.entries
             .outbox
             .add(self.next.number, unsent, self.drains)

@@ -3,15 +3,14 @@
 
 use super::spaces::{Space, SpaceKind};
 use super::tail::Tail;
-use crate::storage::record::{KeyReceipts, VERSION_WITH_SPACES};
+use crate::storage::record::{KeyReceipts, has_spaces};
 use crate::storage::{Contents, RowSpace, SpaceId, StoredState, Sweep};
 
 #[doc(hidden)]
 impl StoredState {
-    /// Returns whether the record has entries, which earlier releases cannot read.
+    /// Returns whether the record has entries.
     pub fn has_entries(&self) -> bool {
-        self.split()
-            .is_some_and(|(_, extras)| extras.starts_with(&[VERSION_WITH_SPACES]))
+        self.split().is_some_and(|(_, extras)| has_spaces(extras))
     }
 
     /// Returns the size of the record without its *tail*: the changed entries that are not stored

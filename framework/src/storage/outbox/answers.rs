@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use super::queue::Outbox;
 use super::unsent::UnsentMessage;
-use crate::storage::StoredState;
+use crate::storage::{RecordFormat, StoredState};
 
 /// The most bytes that an entry takes in a record beside its value.
 pub(super) const ENTRY_BYTES: usize = 64;
@@ -43,9 +43,9 @@ impl Answers {
 
     /// Returns updated effect entries for the answers that are not kept yet, up to `room` bytes.
     /// Unless these entries are saved, the next courier would run those effects again.
-    pub(super) fn keep(&mut self, mut room: usize) -> Vec<(Bytes, Bytes)> {
+    pub(super) fn keep(&mut self, mut room: usize, format: RecordFormat) -> Vec<(Bytes, Bytes)> {
         let fresh = self.waiting.iter().skip(self.kept);
-        let entries = fresh.map(|(effect, answer, _)| effect.entry_with(Some(answer)));
+        let entries = fresh.map(|(effect, answer, _)| effect.ended_entry(answer, format));
         let entries = entries.map_while(|entry| {
             room = room.checked_sub(entry.1.len() + ENTRY_BYTES)?;
             Some(entry)
@@ -90,8 +90,12 @@ impl Answers {
 
 impl Outbox {
     /// See [`Answers::keep`].
-    pub(crate) fn keep_answers(&mut self, room: usize) -> Vec<(Bytes, Bytes)> {
-        self.answers.keep(room)
+    pub(crate) fn keep_answers(
+        &mut self,
+        room: usize,
+        format: RecordFormat,
+    ) -> Vec<(Bytes, Bytes)> {
+        self.answers.keep(room, format)
     }
 
     /// Returns the number of ended effects whose answers are saved nowhere.

@@ -5,6 +5,7 @@
 //! a receiver that no message will be repeated. The *holder* of a receiver is the node that has its
 //! lease, and can read its saved data without starting it.
 
+use std::borrow::Cow;
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,14 +18,15 @@ use super::lane::SendBatch;
 use super::receivers::{CourierPauses, DurableReceiver, EffectJob, EffectOutcome, Receivers};
 use super::shared::SharedOutbox;
 use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage};
+use crate::header::ref_name::RefName;
 use crate::header::{HeaderRef, WeakHeaderRef, panics};
 use crate::lease::Lease;
 use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::LogLimiter;
 use crate::storage::pauses::random_share;
 use crate::storage::{
-    BatchFailure, BatchFault, BatchResult, DurableAttempt, MarkQuery, Released, RestoreHold,
-    StateStore, Storing, millis_of,
+    BatchFailure, BatchFault, BatchResult, DurableAttempt, MarkQuery, RecordFormat, Released,
+    RestoreHold, SavedMessage, StateStore, Storing, millis_of,
 };
 
 /// The most batches that one sender has in flight, each for a different receiver. Batches of
@@ -163,8 +165,10 @@ impl Courier {
                 } else {
                     first_attempts.note(&batch, begun);
                     let sealed = batch.has_calls().then(|| store.sealed_key()).flatten();
+                    let format = store.record_format();
                     under_way.spawn(async move {
-                        let sent = until_held(hold, courier.send(&batch, now, sealed)).await;
+                        let sending = courier.send(&batch, now, sealed, format);
+                        let sent = until_held(hold, sending).await;
                         (sent.unwrap_or_else(|failure| (0, Some(failure))), batch)
                     });
                 }
@@ -231,9 +235,10 @@ impl Courier {
         batch: &SendBatch,
         now: u64,
         sealed_key: Option<Storing<String>>,
+        format: RecordFormat,
     ) -> BatchResult {
         let refused = |why: &str| (0, Some(BatchFault::Refusal.because(why)));
-        let Some(receiver) = self.receivers.named(&batch.to) else {
+        let Some(receiver) = batch.to.actor().and_then(|it| self.receivers.named(it)) else {
             return refused("the sender's node has not registered the name of the receiver");
         };
         let sealed_key = match sealed_key {
@@ -244,18 +249,19 @@ impl Courier {
             },
         };
         let mut previous = 0;
-        let attempt = |unsent: &Arc<UnsentMessage>| DurableAttempt {
-            life: unsent.mark.life,
-            number: unsent.mark.number,
-            previous: std::mem::replace(&mut previous, unsent.mark.number),
-            valid_until: now + ATTEMPT_LASTS,
-            is_release: batch.is_release,
-            method: match &sealed_key {
-                Some(key) => unsent.message.saved_method_from(key),
-                None => unsent.message.saved_method().into_owned(),
-            },
-            shape: unsent.message.arguments.shape,
-            arguments: unsent.message.arguments.bytes.clone(),
+        let attempt = |unsent: &Arc<UnsentMessage>| {
+            let message = with_sender_key(&unsent.message, sealed_key.as_deref());
+            let (method, arguments) = format.sent(&message);
+            DurableAttempt {
+                life: unsent.mark.life,
+                number: unsent.mark.number,
+                previous: std::mem::replace(&mut previous, unsent.mark.number),
+                valid_until: now + ATTEMPT_LASTS,
+                is_release: batch.is_release,
+                method,
+                shape: arguments.shape,
+                arguments: arguments.bytes,
+            }
         };
         let attempts: Vec<_> = batch.messages.iter().map(attempt).collect();
         if let Some(result) = self.release_by_holder(batch, &attempts).await {
@@ -285,7 +291,8 @@ impl Courier {
         attempts: &[DurableAttempt],
     ) -> Option<BatchResult> {
         let release = attempts.first().filter(|it| it.is_release)?.clone();
-        let (holder, key) = (self.receivers.holder(&batch.to)?, batch.to.parts().1);
+        let to = batch.to.actor()?;
+        let (holder, key) = (self.receivers.holder(to)?, to.parts().1);
         // The reasons are empty because the status never shows why a release has failed.
         match holder.release(key, release).await {
             Released::Done => Some((1, None)),
@@ -300,7 +307,8 @@ impl Courier {
     async fn ask_holder(&self, batch: &SendBatch) -> Option<usize> {
         let Mark { life, number } = batch.messages.first()?.mark;
         let released = batch.is_release.then_some(number);
-        let (holder, key) = (self.receivers.holder(&batch.to)?, batch.to.parts().1);
+        let to = batch.to.actor()?;
+        let (holder, key) = (self.receivers.holder(to)?, to.parts().1);
         let done = holder.mark(key, MarkQuery { life, released }).await?;
         Some(batch.messages.partition_point(|it| it.mark.number <= done))
     }
@@ -312,6 +320,17 @@ impl Courier {
             tracing::warn!(target: "quorate::dead_letter", last_10s, problem, "a durable message or an effect is kept for later; check its receiver or its function");
         }
     }
+}
+
+/// Returns a message whose return address, if it has one, has this key.
+fn with_sender_key<'a>(message: &'a SavedMessage, key: Option<&str>) -> Cow<'a, SavedMessage> {
+    let mut message = Cow::Borrowed(message);
+    if let Some(key) = key
+        && let Some(Some(sender)) = message.to_mut().caller_mut()
+    {
+        *sender = RefName::new(sender.parts().0, key);
+    }
+    message
 }
 
 /// Runs `sending`, but gives up when a restore's hold begins. Otherwise a batch that is still

@@ -10,8 +10,7 @@ use std::collections::BTreeMap;
 use tokio::time::Instant;
 
 use super::lane::SendBatch;
-use super::unsent::UnsentMessage;
-use crate::header::ref_name::RefName;
+use super::unsent::{Destination, UnsentMessage};
 use crate::runtime::lock::Mutex;
 
 /// The most lanes that are remembered. A forgotten lane merely gets a new random pause.
@@ -19,7 +18,7 @@ const LANES_MAX: usize = 16_384;
 
 /// The loaded lanes (the messages for one receiver), keyed by the outbox's id and the receiver.
 #[derive(Default)]
-pub(crate) struct FirstAttempts(Mutex<BTreeMap<(u128, RefName), LoadedLane>>);
+pub(crate) struct FirstAttempts(Mutex<BTreeMap<(u128, Destination), LoadedLane>>);
 
 struct LoadedLane {
     /// The number of the first message at the last load, and whether that was confirmed.
@@ -81,6 +80,6 @@ impl FirstAttempts {
     }
 }
 
-fn lane_of(unsent: &UnsentMessage) -> (u128, RefName) {
+fn lane_of(unsent: &UnsentMessage) -> (u128, Destination) {
     (unsent.mark.life, unsent.to.clone())
 }

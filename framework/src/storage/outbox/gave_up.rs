@@ -89,7 +89,7 @@ impl GaveUp {
         reason: &str,
         may_have_happened: bool,
     ) -> Option<StoredState> {
-        unsent.answer_method()?;
+        unsent.then()?;
         let key = &unsent.effect.as_ref()?.key;
         Some(Self::new(key, reason, may_have_happened).into_answer())
     }

@@ -13,7 +13,7 @@ use super::answers::ENTRY_BYTES;
 use super::gave_up::GaveUp;
 use super::queue::Outbox;
 use super::unsent::UnsentMessage;
-use crate::storage::StoredState;
+use crate::storage::{RecordFormat, StoredState};
 
 /// The most such effects in one outbox. Without a limit, a function that refuses everything would
 /// fill the outbox, and the saves of its actor would fail.
@@ -47,7 +47,7 @@ impl GivenUpEffects {
         let Some(gave_up) = GaveUp::of_answer(answer).filter(|_| has_room) else {
             return false;
         };
-        let (number, kind) = (effect.mark.number, effect.effect_kind());
+        let (number, kind) = (effect.mark.number, &effect.message.method);
         self.effects.push(GivenUpEffect {
             effect: Arc::clone(effect),
             problem: format!(
@@ -77,10 +77,15 @@ impl Outbox {
 
     /// Returns the entries with those answers, up to `room` bytes. The items of their effects are
     /// removed, because no attempt will go on after them.
-    pub(crate) fn save_given_up(&mut self, mut room: usize) -> Vec<(Bytes, Bytes)> {
+    pub(crate) fn save_given_up(
+        &mut self,
+        mut room: usize,
+        format: RecordFormat,
+    ) -> Vec<(Bytes, Bytes)> {
         let (mut entries, mut items) = (Vec::new(), Vec::new());
-        for it in (self.given_up.effects.iter_mut()).filter(|it| it.unsaved.is_some()) {
-            let entry = it.effect.entry_with(it.unsaved.as_ref());
+        for it in &mut self.given_up.effects {
+            let Some(answer) = &it.unsaved else { continue };
+            let entry = it.effect.ended_entry(answer, format);
             if let Some(rest) = room.checked_sub(entry.1.len() + ENTRY_BYTES) {
                 (room, it.unsaved) = (rest, None);
                 entries.push(entry);

@@ -13,8 +13,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::unsent::{Mark, UnsentMessage};
-use crate::header::ref_name::RefName;
+use super::unsent::{Destination, Mark, UnsentMessage};
 use crate::mutations::ActorMutation;
 use crate::storage::StoredState;
 use crate::storage::record::{PackedInput, owned, put_state};
@@ -55,7 +54,7 @@ pub(crate) struct SavedItems {
 
 struct Reporter {
     life: u128,
-    lane: RefName,
+    lane: Destination,
     has_ended: bool,
     /// The batches, each with the number of the save that has added it.
     batches: Vec<(u64, Arc<StoredState>)>,
@@ -64,7 +63,7 @@ struct Reporter {
 impl SavedItems {
     /// Notes an effect that is added to the outbox.
     pub(super) fn open(&mut self, unsent: &UnsentMessage) {
-        if unsent.reports_items() {
+        if unsent.items().is_some() {
             let reporter = Reporter {
                 life: unsent.mark.life,
                 lane: unsent.to.clone(),
@@ -120,7 +119,7 @@ impl SavedItems {
 
     /// Adds the next batch of an effect, and returns the effect's lane (its queue in the outbox).
     /// Ignores any other batch.
-    pub(super) fn add(&mut self, save: u64, batch: &ItemBatch) -> Option<&RefName> {
+    pub(super) fn add(&mut self, save: u64, batch: &ItemBatch) -> Option<&Destination> {
         let reporter = self.effects.get_mut(&batch.effect.number)?;
         (batch.index == reporter.batches.len() as u64).then_some(())?;
         reporter.batches.push((save, Arc::clone(&batch.items)));

@@ -8,8 +8,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::unsent::UnsentMessage;
-use crate::header::ref_name::RefName;
+use super::unsent::{Destination, UnsentMessage};
 use crate::mutations::ActorMutation;
 use crate::storage::StoredState;
 
@@ -60,7 +59,7 @@ pub(super) struct Lane {
 
 /// Messages for one receiver that are sent together, or one release.
 pub(crate) struct SendBatch {
-    pub(crate) to: RefName,
+    pub(crate) to: Destination,
     pub(crate) messages: Vec<Arc<UnsentMessage>>,
     pub(super) is_release: bool,
     /// Whether the lane's previous batch has failed. If so, its effect is retried alone, and does
@@ -125,7 +124,7 @@ impl SendBatch {
 
 impl Lane {
     /// Returns the oldest messages, or else the release.
-    pub(super) fn next_batch(&self, now: Duration, to: RefName) -> SendBatch {
+    pub(super) fn next_batch(&self, now: Duration, to: Destination) -> SendBatch {
         let (is_release, mut bytes) = (self.waiting.is_empty(), 0);
         let waiting = self.waiting.iter().take(self.batch.unwrap_or(FIRST_BATCH));
         let waiting = waiting.take_while(|it| {

@@ -8,7 +8,8 @@
 //! - A *release* tells the receiver that no message will be repeated, so that its mark may expire.
 //!
 //! ```text
-//! unsent           a saved message or a mark, and its encoding as an entry            (pure)
+//! unsent           a saved message or effect, and a mark                              (pure)
+//! entry            the encoding of a message or an effect as an entry                 (pure)
 //! queue            decides which messages are sent, and when they leave the record    (pure)
 //! lane             the messages for one receiver, their batches and their pauses      (pure)
 //! answers          the effects that have ended, until their answers are saved         (pure)
@@ -26,6 +27,7 @@
 //! receivers        how a courier reaches a receiver, or the node that has the receiver's lease
 //! first_attempts   keeps the pause of an old message from one courier to the next
 //! retries          lets an operator make paused couriers retry at once
+//! upgrade          the entries and attempts of earlier formats
 //! ```
 //! The rules D1 to D12 are in `docs/internals/durable-sends.md`. The receiver decides in
 //! [`receipts`](super::receipts), and `durable/once/` carries the attempts. The rules F1 to
@@ -35,6 +37,7 @@ mod answers;
 mod attempt;
 mod cancel;
 mod courier;
+mod entry;
 mod first_attempts;
 mod gave_up;
 mod given_up;
@@ -48,6 +51,7 @@ mod retries;
 mod room;
 mod shared;
 mod unsent;
+mod upgrade;
 mod waiting;
 
 pub use self::attempt::DurableAttempt;
@@ -65,5 +69,5 @@ pub(crate) use self::retries::Retries;
 pub(super) use self::shared::SharedOutbox;
 pub use self::unsent::EFFECT_RECEIVER;
 pub(super) use self::unsent::{ATTEMPT_LASTS, RELEASED_MARK_LASTS, next_number};
-pub(crate) use self::unsent::{Mark, SavedEffect, UnsentMessage, saved_at};
+pub(crate) use self::unsent::{Destination, Mark, SavedEffect, UnsentMessage, saved_at};
 pub use self::waiting::{WaitingKind, WaitingWork};

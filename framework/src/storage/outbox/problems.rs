@@ -2,13 +2,13 @@
 //! Pure code.
 
 use super::queue::Outbox;
-use crate::header::ref_name::RefName;
+use super::unsent::Destination;
 
 impl Outbox {
     /// Notes that the previous courier ended during a batch for `to`, whose lane (queue of
     /// messages) was just loaded. Otherwise a message that makes its own sender end would never be
     /// reported as a problem, because its batch never has a result.
-    pub(super) fn note_interrupted(&mut self, to: &RefName) {
+    pub(super) fn note_interrupted(&mut self, to: &Destination) {
         let lane = self.lanes.get(to).filter(|_| self.suspects.contains(to));
         if let Some(stuck) = lane.and_then(|it| it.waiting.front()) {
             let why = "its sender has failed or ended during the last attempt; see the log";

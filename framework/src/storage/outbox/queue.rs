@@ -27,8 +27,7 @@ use super::index_change::IndexChange;
 use super::items::{ItemBatch, SavedItems};
 use super::lane::{BatchFailure, BatchResult, Lane, PAUSE_MAX, SendBatch};
 use super::room::OutboxRoom;
-use super::unsent::{Mark, UnsentMessage};
-use crate::header::ref_name::RefName;
+use super::unsent::{Destination, Mark, UnsentMessage};
 use crate::mutations::ActorMutation;
 use crate::storage::{SaveError, StoredState};
 
@@ -46,9 +45,9 @@ const PROBLEM_AFTER: Duration = Duration::from_secs(20);
 /// The messages of one sender.
 #[derive(Default)]
 pub(crate) struct Outbox {
-    pub(super) lanes: BTreeMap<RefName, Lane>,
+    pub(super) lanes: BTreeMap<Destination, Lane>,
     /// The lanes that have work and no batch under way, by the time of their next batch.
-    pub(super) due: BTreeSet<(Duration, RefName)>,
+    pub(super) due: BTreeSet<(Duration, Destination)>,
     /// The messages and flags of unconfirmed saves, with the numbers of those saves.
     pub(super) unconfirmed: VecDeque<(u64, OutboxEntry)>,
     /// The changes for the next save, by key: `None` is a removal, and `Some` flags that message.
@@ -56,10 +55,10 @@ pub(crate) struct Outbox {
     unsaved_since: Duration,
     /// Whether the actor is not running, so that there is no save for the progress to join.
     pub(super) is_unattended: bool,
-    pub(super) problems: BTreeMap<RefName, String>,
+    pub(super) problems: BTreeMap<Destination, String>,
     /// The loaded lanes that an earlier courier (the task that delivers the outbox) may have
     /// reported as a problem. A lane leaves this set with the result of its first batch.
-    pub(super) suspects: BTreeSet<RefName>,
+    pub(super) suspects: BTreeSet<Destination>,
     /// Whether the loaded record had an overdue message, which an earlier incarnation left unsent.
     pub(crate) was_behind: bool,
     batches_under_way: usize,
@@ -73,7 +72,7 @@ pub(crate) struct Outbox {
     /// The lanes of ordered effects in which an effect was cancelled by a save that is not
     /// confirmed yet, each with the number of that save. These lanes begin no batch, because the
     /// cancelled effect would run out of order if that save failed.
-    pub(super) held: BTreeMap<RefName, u64>,
+    pub(super) held: BTreeMap<Destination, u64>,
 }
 
 pub(super) enum OutboxEntry {
@@ -122,7 +121,7 @@ impl Outbox {
         let (to, unsent) = (unsent.to.clone(), self.counted(unsent));
         if let Some(answer) = answer {
             self.items.close(&unsent);
-            if unsent.answer_method().is_some() || !self.given_up.add(&unsent, &answer, true) {
+            if unsent.then().is_some() || !self.given_up.add(&unsent, &answer, true) {
                 self.answers.push_kept(unsent, answer);
             }
             return;
@@ -389,7 +388,7 @@ impl Outbox {
         changes
     }
 
-    fn note_delivered(&mut self, now: Duration, to: &RefName, answer: Option<&StoredState>) {
+    fn note_delivered(&mut self, now: Duration, to: &Destination, answer: Option<&StoredState>) {
         let Some(lane) = self.lanes.get_mut(to) else {
             return;
         };
@@ -414,7 +413,7 @@ impl Outbox {
         unsent: Arc<UnsentMessage>,
     ) {
         self.items.close(&unsent);
-        if let Some(answer) = answer.filter(|_| unsent.answer_method().is_some()) {
+        if let Some(answer) = answer.filter(|_| unsent.then().is_some()) {
             self.answers.push(now, unsent, answer.clone());
         } else if !answer.is_some_and(|it| self.given_up.add(&unsent, it, false)) {
             self.remove(now, &unsent);
@@ -450,7 +449,7 @@ impl Outbox {
     }
 
     /// Schedules a lane's next batch for the time `at`, or removes the lane if it is empty.
-    fn schedule(&mut self, at: Duration, to: &RefName) {
+    fn schedule(&mut self, at: Duration, to: &Destination) {
         let Some(lane) = self.lanes.get_mut(to).filter(|it| !it.is_scheduled) else {
             return;
         };
@@ -466,6 +465,7 @@ impl Outbox {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::header::ref_name::RefName;
     use crate::storage::{BatchFault, SavedMessage};
 
     #[test]
@@ -474,7 +474,7 @@ mod tests {
         for number in 1..=2 {
             let unsent = UnsentMessage {
                 mark: Mark { life: 1, number },
-                to: RefName::new("accounts", "bob"),
+                to: Destination::Actor(RefName::new("accounts", "bob")),
                 message: SavedMessage::new("add", StoredState::of(&())),
                 effect: None,
             };

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::unsent::UnsentMessage;
-use crate::header::ref_name::RefName;
+use super::unsent::{Destination, UnsentMessage};
 
 /// The ordinary limit on a sender's unsent messages. The courier has all of them in memory.
 const ORDINARY_MAX: Amount = Amount(16_384, 16 << 20);
@@ -21,7 +20,7 @@ const WITH_DRAINING_MAX: Amount = Amount(49_152, 48 << 20);
 #[derive(Default)]
 pub(super) struct OutboxRoom {
     total: Amount,
-    lanes: BTreeMap<RefName, Vec<(String, Amount)>>,
+    lanes: BTreeMap<Destination, Vec<(String, Amount)>>,
 }
 
 /// A number of messages, and their bytes.
@@ -77,9 +76,10 @@ impl OutboxRoom {
 /// Returns the receiver under which a message is counted. All effects of one kind count as one
 /// receiver, because otherwise each key of a stuck kind would get a reserve of its own, and
 /// together they would use up the total.
-fn receiver(unsent: &UnsentMessage) -> RefName {
-    match unsent.effect {
-        Some(_) => RefName::new(unsent.to.parts().0, ""),
-        None => unsent.to.clone(),
+fn receiver(unsent: &UnsentMessage) -> Destination {
+    let mut to = unsent.to.clone();
+    if let Destination::Effect { key, .. } = &mut to {
+        *key = None;
     }
+    to
 }

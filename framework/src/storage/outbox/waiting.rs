@@ -73,7 +73,7 @@ impl WaitingWork {
         });
         let time = |since| now.saturating_sub(millis(elapsed.saturating_sub(since)));
         let answers = answers.map(|(effect, since, count)| {
-            let method = effect.answer_method().unwrap_or_default();
+            let method = effect.then().map_or("", |it| &it.method);
             work(WaitingKind::Answer, count, time(since), method)
         });
         let index = index_since.map(|it| work(WaitingKind::IndexChange, 1, time(it), ""));

@@ -7,9 +7,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::change::{Change, DueTime};
+use super::change::set;
 use super::encoding::PackedInput;
-use super::packed::{Contents, Extras, Reminder, SavedMessage};
+use super::message::{AnswerForm, SavedMessage};
+use super::packed::{Contents, Extras};
+use super::reminder::{EffectAnswer, Reminder};
 use crate::mutations::ActorMutation;
 use crate::runtime::log_limiter::log_limited;
 use crate::storage::clock::ClockReading;
@@ -17,12 +19,10 @@ use crate::storage::{AnyAnswer, StoredState, UnsentMessage};
 
 /// The beginning of the name of each reminder that is an answer.
 pub(super) const ANSWER_NAME: &str = "quorate.answer.";
-/// The end of the name of an answer whose kind is ordered.
-const IN_ORDER: &str = ".in-order";
 /// A record accepts no further answer once its answers have reached this count or this size.
 const ANSWERS_MAX: usize = 256;
 const ANSWER_BYTES_MAX: usize = 64 << 10;
-/// The room for the name of an answer, and for the headers of a record.
+/// The room for the headers of a record.
 const RESERVE_BYTES: usize = 1 << 10;
 /// The count of sequence numbers per millisecond. It is small enough for JSON numbers to be exact.
 const SEQUENCES_PER_MILLI: u64 = 1_000;
@@ -60,7 +60,7 @@ impl EffectNotes {
     /// number.
     pub(crate) fn add(&mut self, unsent: &mut UnsentMessage, now: ClockReading) {
         let number = unsent.mark.number;
-        let has_method = unsent.answer_method().is_some() || unsent.reports_items();
+        let has_method = unsent.then().is_some() || unsent.items().is_some();
         if has_method && !(1..number).contains(&self.answered_from) {
             self.answered_from = number;
         }
@@ -101,7 +101,7 @@ impl Contents {
     ) -> bool {
         let number = effect.mark.number;
         let is_wanted = self.extras.effects.wants(number);
-        let Some(method) = effect.answer_method().filter(|_| is_wanted) else {
+        let Some(then) = effect.then().filter(|_| is_wanted) else {
             return true;
         };
         let answers = || self.extras.reminders.iter().filter(|it| it.is_answer());
@@ -109,34 +109,36 @@ impl Contents {
         if answers().count() >= ANSWERS_MAX || bytes >= ANSWER_BYTES_MAX {
             return false;
         }
-        let message = match effect.message.attachment.as_deref() {
-            None => SavedMessage::new(method, answer.clone()),
-            Some(it) if it.is_undecoded => {
-                let answer = StoredState::of(&AnyAnswer::of_effect(answer));
-                SavedMessage::answer(method, it.value.as_ref(), answer)
-            }
-            Some(it) => SavedMessage::answer(method, it.value.as_ref(), answer.clone()),
+        let answer = match then.form {
+            AnswerForm::Typed => answer.clone(),
+            AnswerForm::Undecoded => StoredState::of(&AnyAnswer::of_effect(answer)),
         };
-        if self.bytes_with_reserve() + message.size() > bytes_max {
+        let mut message = match then.value {
+            None => SavedMessage::new(&then.method, answer),
+            Some(_) => then.message(answer, 0),
+        };
+        message.trace.clone_from(&effect.message.trace);
+        // The name includes the outbox's id (`life`), because a later outbox may reuse a number.
+        let (kind, life) = (&effect.message.method, effect.mark.life as u64);
+        let name = format!("{ANSWER_NAME}{kind}.{number}.{life:x}");
+        let mut reminder = Reminder::new(name, message, now.passed, None);
+        let ordered_kind = effect.is_ordered_effect().then(|| kind.clone());
+        reminder.answer = Some(EffectAnswer { ordered_kind });
+        let parts = self.format.reminders(std::slice::from_ref(&reminder));
+        let bytes: usize = parts.iter().map(|it| it.1.len()).sum();
+        if self.bytes_with_reserve() + bytes > bytes_max {
+            let method = &then.method;
             log_limited!(target: "quorate::exit", WARN, "the answer of an effect waits, because it does not fit beside the state of its actor; let the actor save less", method);
             return false;
         }
-        // The name includes the outbox's id (`life`), because a later outbox may reuse a number.
-        let (kind, life) = (effect.effect_kind(), effect.mark.life as u64);
-        let order = if effect.is_ordered_effect() {
-            IN_ORDER
-        } else {
-            ""
-        };
-        let name = format!("{ANSWER_NAME}{kind}.{number}.{life:x}{order}");
-        Change::Remind(name, message, DueTime::At(now.passed)).apply(self, now, serving);
+        set(&mut self.extras.reminders, serving, reminder);
         true
     }
 
     /// Returns the size of the record without its tail, and with room for a few headers.
     pub(crate) fn bytes_with_reserve(&self) -> usize {
         let state = self.state.as_ref().map_or(0, |it| it.bytes.len());
-        self.extras.encode().len() + state + RESERVE_BYTES
+        self.extras.encode(self.format).len() + state + RESERVE_BYTES
     }
 
     /// Drops the notes that a record without an outbox no longer needs. A record without a state or
@@ -159,8 +161,8 @@ impl Extras {
     /// answer of that kind (F6). `reminders` lists the answers in their order.
     pub(crate) fn order_answers(&mut self) {
         let mut latest = BTreeMap::new();
-        for Reminder { name, due, .. } in &mut self.reminders {
-            if let Some(kind) = ordered_kind(name) {
+        for Reminder { answer, due, .. } in &mut self.reminders {
+            if let Some(kind) = ordered_kind(answer.as_ref()) {
                 let latest = latest.entry(kind).or_insert(*due);
                 *latest = (*due).max(*latest);
                 *due = *latest;
@@ -172,18 +174,10 @@ impl Extras {
     pub(super) fn unblocked(&self) -> impl Iterator<Item = &Reminder> {
         let mut kinds = BTreeSet::new();
         (self.reminders.iter())
-            .filter(move |it| ordered_kind(&it.name).is_none_or(|it| kinds.insert(it)))
+            .filter(move |it| ordered_kind(it.answer.as_ref()).is_none_or(|it| kinds.insert(it)))
     }
 }
 
-/// Returns the kind in the name of an answer, if that kind is ordered.
-fn ordered_kind(name: &str) -> Option<&str> {
-    let rest = name.strip_prefix(ANSWER_NAME)?.strip_suffix(IN_ORDER)?;
-    rest.rsplitn(3, '.').nth(2)
-}
-
-impl Reminder {
-    pub(crate) fn is_answer(&self) -> bool {
-        self.name.starts_with(ANSWER_NAME)
-    }
+fn ordered_kind(answer: Option<&EffectAnswer>) -> Option<&str> {
+    answer?.ordered_kind.as_deref()
 }

@@ -4,8 +4,9 @@
 use std::time::Duration;
 
 use super::key_receipts::KeyReceipt;
-use super::packed::{Contents, Extras, Reminder, SavedMessage, Unfinished};
-use super::period::Period;
+use super::message::SavedMessage;
+use super::packed::{Contents, Extras};
+use super::reminder::{Period, Reminder, Unfinished};
 use super::risk::Risk;
 use crate::message::schema::OwnMethod;
 use crate::storage::clock::ClockReading;
@@ -190,29 +191,8 @@ impl Change {
     }
 }
 
-impl Reminder {
-    /// Creates a reminder that has no number yet.
-    fn new(name: String, message: SavedMessage, due: u64, period: Option<Period>) -> Self {
-        Self {
-            number: 0,
-            due,
-            failures: 0,
-            is_stuck: false,
-            name,
-            message,
-            period,
-            unfinished: None,
-            risk: Risk::Ordinary,
-        }
-    }
-
-    fn has_period(&self, length: u64) -> bool {
-        self.period.is_some_and(|it| it.length == length)
-    }
-}
-
 /// Numbers a reminder, and puts it in the place of one with the same name.
-fn set(reminders: &mut Vec<Reminder>, serving: Option<u64>, mut new: Reminder) {
+pub(super) fn set(reminders: &mut Vec<Reminder>, serving: Option<u64>, mut new: Reminder) {
     // The running reminder may already have been removed, but its number must not be reused.
     let highest = reminders.iter().map(|it| it.number).chain(serving).max();
     new.number = highest.unwrap_or(0).wrapping_add(1);

@@ -21,6 +21,18 @@ pub(crate) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend(bytes);
 }
 
+pub(crate) fn put_text(text: &str, out: &mut Vec<u8>) {
+    put_bytes(out, text.as_bytes());
+}
+
+/// Writes 0, or 1 followed by the value.
+pub(crate) fn put_option<T>(out: &mut Vec<u8>, value: Option<T>, put: fn(T, &mut Vec<u8>)) {
+    out.push(value.is_some().into());
+    if let Some(value) = value {
+        put(value, out);
+    }
+}
+
 /// A cursor over the packed bytes that have not been read yet.
 pub(crate) struct PackedInput<'a>(pub(crate) &'a [u8]);
 
@@ -48,6 +60,16 @@ impl<'a> PackedInput<'a> {
 
     pub(crate) fn text(&mut self) -> Option<String> {
         String::from_utf8(self.bytes()?.to_vec()).ok()
+    }
+
+    /// Undoes [`put_option`].
+    #[allow(clippy::option_option, reason = "the outer `None` means damage")]
+    pub(crate) fn option<T>(&mut self, take: fn(&mut Self) -> Option<T>) -> Option<Option<T>> {
+        match self.array()? {
+            [0] => Some(None),
+            [1] => take(self).map(Some),
+            _ => None,
+        }
     }
 
     pub(crate) fn state(&mut self) -> Option<BorrowedState<'a>> {

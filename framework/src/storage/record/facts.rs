@@ -4,7 +4,8 @@ use std::time::SystemTime;
 
 use super::answers::ANSWER_NAME;
 use super::key_receipts::ReplyFacts;
-use super::packed::{Contents, Extras, Reminder};
+use super::packed::{Contents, Extras};
+use super::reminder::Reminder;
 use crate::storage::{StoredState, time_of};
 
 /// The facts about one saved reminder.
@@ -22,6 +23,8 @@ pub struct ReminderFacts {
     pub is_unreadable: bool,
     /// Whether the last attempt is suspected to have taken its process down.
     pub is_suspect: bool,
+    /// Whether the reminder delivers the answer of an effect.
+    pub is_answer: bool,
 }
 
 impl ReminderFacts {
@@ -36,11 +39,6 @@ impl ReminderFacts {
         let starts = [ANSWER_NAME, "quorate.expiry.", "quorate.workflow."];
         starts.iter().any(|it| name.starts_with(it))
     }
-
-    /// Returns whether the reminder delivers the answer of an effect.
-    pub fn is_answer(&self) -> bool {
-        self.name.starts_with(ANSWER_NAME)
-    }
 }
 
 impl From<Reminder> for ReminderFacts {
@@ -52,6 +50,7 @@ impl From<Reminder> for ReminderFacts {
             failures: reminder.failures.saturating_add(lost),
             is_unreadable: reminder.is_stuck,
             is_suspect: lost > 0,
+            is_answer: reminder.is_answer(),
             name: reminder.name,
             method: reminder.message.method,
         }

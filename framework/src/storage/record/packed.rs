@@ -6,60 +6,49 @@
 //! ```text
 //! packed     0 extras  |  1 shape:u64 state:bytes extras
 //! extras     version:u8 (tag:u8 content:bytes)*
-//! tag 1      number:u64 due:u64 failures:u32 stuck:u8 name:bytes
-//!            method:bytes shape:u64 arguments:bytes                     one reminder
 //! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one receipt
-//! tag 3      number:u64 due:u64 attempts:u32 retry_at:u64                its unfinished attempts
 //! tag 4      expires:u64 shape:u64 method:bytes signature:bytes          a method's signature
 //! tag 5      see `entries/spaces.rs`                                     the spaces of entries
 //! tag 6      see `entries/tail.rs`                                       the newest entries
 //! tag 7      see `answers.rs`                                            numbers kept for effects
 //! tag 8      see `table_numbers.rs`                                      the last keys of tables
+//! tag 9      see `reminder.rs`                                           one reminder
 //! tag 16     saved_at:u64 end:u64                                        when the state expires
 //! tag 17     number:u64 complement:u64                                   `FileStore`'s save number
 //! tag 18     see `secret.rs`                                             a secret of a cluster
 //! tag 32     see `restore_hold.rs`                                       the hold of a restore
 //! bytes      length:u32 and that many bytes
 //! ```
-//! A *receipt* is the saved proof that a call with an idempotency key was handled. Tag 3 counts the
-//! unfinished attempts of a reminder, and tag 4 has the types in which receipts were saved.
+//! A *receipt* is the saved proof that a call with an idempotency key was handled. Tag 4 has the
+//! types in which receipts were saved. The tags 1 and 3 belong to [earlier formats](upgrade).
 //!
 //! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
 //! If a later release makes a change that must not be ignored, it must write a new `version`. This
-//! release then refuses to start the actor. Version 2 is written only if the record has spaces
-//! (sets of entries).
-//!
-//! The `method` text of a reminder also encodes its [period](super::period) or its
-//! [attachment](super::attachment).
-//!
-//! An entry of tag 3 belongs to the reminder with the same `number` and `due`. An earlier release
-//! does not know the tag, and leaves the entry behind when it changes that reminder. So an entry
-//! that matches no reminder is stale, and is dropped.
+//! release then refuses to start the actor. The version is 4 if the record has spaces (sets of
+//! entries), and otherwise 3.
 
 use std::time::SystemTime;
 
 use super::answers::EffectNotes;
-use super::attachment::MessageAttachment;
 use super::encoding::{BorrowedState, PackedInput, owned, put_bytes, put_state};
 use super::key_receipts::{KeyReceipt, KeyReceipts};
-use super::period::Period;
+use super::reminder::Reminder;
 use super::repetition::SavedSignature;
-use super::risk::Risk;
 use super::table_numbers::TableNumbers;
+use super::upgrade::{self, RecordFormat};
 use crate::message::shape;
 use crate::storage::entries::Spaces;
 use crate::storage::{StoredState, time_of};
 
-const VERSION: u8 = 1;
-pub(crate) const VERSION_WITH_SPACES: u8 = 2;
-const REMINDER_TAG: u8 = 1;
+pub(super) const VERSION: u8 = 3;
+pub(super) const VERSION_WITH_SPACES: u8 = 4;
 const RECEIPT_TAG: u8 = 2;
-const UNFINISHED_TAG: u8 = 3;
 const SIGNATURE_TAG: u8 = 4;
 const SPACES_TAG: u8 = 5;
 const TAIL_TAG: u8 = 6;
 const EFFECTS_TAG: u8 = 7;
 const NUMBERS_TAG: u8 = 8;
+pub(super) const REMINDER_TAG: u8 = 9;
 
 /// The bytes of a tag and of its length.
 pub(crate) const TAG_BYTES: usize = 5;
@@ -71,6 +60,8 @@ pub(crate) struct Contents {
     pub(crate) extras: Extras,
     /// Counts the saves since the load, and is not saved.
     pub(crate) number: u64,
+    /// The format in which the record was read, or is to be written.
+    pub(crate) format: RecordFormat,
 }
 
 /// The data that is saved beside a state.
@@ -89,45 +80,10 @@ pub(crate) struct Extras {
     pub(crate) unknown: Vec<(u8, Vec<u8>)>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Reminder {
-    /// Distinguishes the reminder from a later one with the same name, and orders reminders that
-    /// are due at the same time.
-    pub(crate) number: u64,
-    /// The time from which the reminder is due, in milliseconds since 1970.
-    pub(in crate::storage) due: u64,
-    pub(crate) failures: u32,
-    /// Whether the program that made the last attempt could not decode the message.
-    pub(super) is_stuck: bool,
-    pub(crate) name: String,
-    pub(crate) message: SavedMessage,
-    pub(super) period: Option<Period>,
-    pub(super) unfinished: Option<Unfinished>,
-    /// Known to one incarnation only, and not saved.
-    pub(crate) risk: Risk,
-}
-
-/// The consecutive attempts of a reminder whose start was saved but whose end was not, such as
-/// because the process died.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Unfinished {
-    /// Includes an attempt that still runs.
-    pub(super) attempts: u32,
-    /// The time before which no further attempt begins.
-    pub(super) retry_at: u64,
-}
-
-/// A reminder or a durable message. It does not name the actor's type, which may be renamed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SavedMessage {
-    pub(crate) method: String,
-    pub(crate) arguments: StoredState,
-    pub(crate) attachment: Option<Box<MessageAttachment>>,
-}
-
 impl Contents {
     /// Returns `None` if the bytes are damaged, or of another version.
     pub(crate) fn unpack(stored: Option<StoredState>) -> Option<Self> {
+        let format = stored.as_ref().map(StoredState::record_format);
         let (state, extras) = match stored {
             Some(packed) if packed.is_packed() => {
                 let (state, extras) = packed.split()?;
@@ -139,6 +95,7 @@ impl Contents {
             state,
             extras,
             number: 0,
+            format: format.unwrap_or_default(),
         })
     }
 
@@ -157,7 +114,7 @@ impl Contents {
     }
 
     pub(crate) fn pack(&self) -> Option<StoredState> {
-        let extras = (self.extras != Extras::default()).then(|| self.extras.encode());
+        let extras = (self.extras != Extras::default()).then(|| self.extras.encode(self.format));
         StoredState::from_parts(self.state.clone(), extras)
     }
 }
@@ -169,24 +126,16 @@ impl Extras {
             .min_by_key(|it| (it.next_attempt(), it.number))
     }
 
-    pub(super) fn encode(&self) -> Vec<u8> {
-        let reminders = self.reminders.iter().map(|it| (REMINDER_TAG, it.encode()));
+    pub(super) fn encode(&self, format: RecordFormat) -> Vec<u8> {
+        let reminders = format.reminders(&self.reminders).into_iter();
         let receipts = self
             .receipts
             .handled
             .iter()
             .map(|it| (RECEIPT_TAG, it.encode()));
-        let unfinished = self.reminders.iter();
-        let unfinished =
-            unfinished.filter_map(|it| Some((UNFINISHED_TAG, it.encode_unfinished()?)));
         let spaces = (!self.spaces.is_empty()).then(|| (SPACES_TAG, self.spaces.encode()));
-        let mut out = vec![if spaces.is_some() {
-            VERSION_WITH_SPACES
-        } else {
-            VERSION
-        }];
+        let mut out = vec![format.version(spaces.is_some())];
         for (tag, content) in reminders
-            .chain(unfinished)
             .chain(receipts)
             .chain(
                 self.receipts
@@ -207,7 +156,7 @@ impl Extras {
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
-        let [version @ (VERSION | VERSION_WITH_SPACES), tagged @ ..] = bytes else {
+        let [upgrade::VERSION..=VERSION_WITH_SPACES, tagged @ ..] = bytes else {
             return None;
         };
         let (mut input, mut extras) = (PackedInput(tagged), Self::default());
@@ -225,93 +174,18 @@ impl Extras {
                 (EFFECTS_TAG, content) => extras.effects = EffectNotes::decode(content)?,
                 (NUMBERS_TAG, content) => extras.numbers = TableNumbers::decode(content)?,
                 (TAIL_TAG, content) => extras.tail = content.to_vec(),
-                (UNFINISHED_TAG, content) => extras.decode_unfinished(content)?,
+                (upgrade::REMINDER_TAG, content) => {
+                    extras.reminders.push(upgrade::decode_reminder(content)?);
+                }
+                (upgrade::UNFINISHED_TAG, content) => {
+                    upgrade::decode_unfinished(&mut extras, content)?;
+                }
                 (tag, content) => extras.unknown.push((tag, content.to_vec())),
             }
         }
         // A record that has lost its list of spaces counts as damaged, or its rows would be
         // deleted.
-        (*version == VERSION || !extras.spaces.is_empty()).then_some(extras)
-    }
-
-    /// Decodes a tag 3 entry into its reminder. Every release writes the reminders before these
-    /// entries.
-    fn decode_unfinished(&mut self, bytes: &[u8]) -> Option<()> {
-        let mut input = PackedInput(bytes);
-        let number = u64::from_le_bytes(input.array()?);
-        let due = u64::from_le_bytes(input.array()?);
-        let unfinished = Unfinished {
-            attempts: u32::from_le_bytes(input.array()?),
-            retry_at: u64::from_le_bytes(input.array()?),
-        };
-        let mut reminders = self.reminders.iter_mut();
-        if let Some(reminder) = reminders.find(|it| (it.number, it.due) == (number, due)) {
-            reminder.unfinished = Some(unfinished);
-        }
-        input.0.is_empty().then_some(())
-    }
-}
-
-impl Reminder {
-    /// Returns the time before which no attempt begins.
-    pub(crate) fn next_attempt(&self) -> u64 {
-        let earlier = self.unfinished.filter(|_| self.risk != Risk::Counted);
-        earlier.map_or(self.due, |it| it.retry_at)
-    }
-
-    pub(crate) fn unfinished_attempts(&self) -> u32 {
-        self.unfinished.map_or(0, |it| it.attempts)
-    }
-
-    /// Returns the number of unfinished attempts, except for an attempt that this incarnation has
-    /// counted in advance.
-    pub(crate) fn unfinished_before(&self) -> u32 {
-        let own = u32::from(self.risk == Risk::Counted);
-        self.unfinished_attempts().saturating_sub(own)
-    }
-
-    fn encode_unfinished(&self) -> Option<Vec<u8>> {
-        let unfinished = self.unfinished?;
-        let mut out = [self.number, self.due].map(u64::to_le_bytes).concat();
-        out.extend(unfinished.attempts.to_le_bytes());
-        out.extend(unfinished.retry_at.to_le_bytes());
-        Some(out)
-    }
-
-    fn encode(&self) -> Vec<u8> {
-        let mut out = Vec::new();
-        out.extend(self.number.to_le_bytes());
-        out.extend(self.due.to_le_bytes());
-        out.extend(self.failures.to_le_bytes());
-        out.push(self.is_stuck.into());
-        put_bytes(&mut out, self.name.as_bytes());
-        let method = self.message.saved_method();
-        let with_period = self.period.map(|period| period.join(&method));
-        put_bytes(
-            &mut out,
-            with_period.as_deref().unwrap_or(&method).as_bytes(),
-        );
-        put_state(&mut out, &self.message.arguments);
-        out
-    }
-
-    fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut input = PackedInput(bytes);
-        let mut reminder = Self {
-            number: u64::from_le_bytes(input.array()?),
-            due: u64::from_le_bytes(input.array()?),
-            failures: u32::from_le_bytes(input.array()?),
-            is_stuck: input.array()? != [0],
-            name: input.text()?,
-            message: SavedMessage::from_saved(&input.text()?, owned(input.state()?)),
-            period: None,
-            unfinished: None,
-            risk: Risk::Ordinary,
-        };
-        if let Some((method, period)) = Period::split(&reminder.message.method) {
-            (reminder.message.method, reminder.period) = (method.to_owned(), Some(period));
-        }
-        input.0.is_empty().then_some(reminder)
+        (!has_spaces(bytes) || !extras.spaces.is_empty()).then_some(extras)
     }
 }
 
@@ -455,6 +329,14 @@ impl StoredState {
         };
         Some((state, input.0))
     }
+}
+
+/// Returns whether encoded extras have spaces, without decoding them.
+pub(crate) fn has_spaces(extras: &[u8]) -> bool {
+    matches!(
+        extras.first(),
+        Some(&(VERSION_WITH_SPACES | upgrade::VERSION_WITH_SPACES))
+    )
 }
 
 /// Adds an encoded tail to the bytes of extras, or of a packed state.

@@ -1,7 +1,7 @@
 //! [`Risk`]: whether the attempt of a reminder may take its process down, and so must be counted
 //! before it begins.
 
-use super::packed::Reminder;
+use super::reminder::Reminder;
 use crate::storage::{StateStore, millis_of};
 
 /// The knowledge of one incarnation about the next attempt of a reminder.

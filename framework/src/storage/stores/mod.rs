@@ -31,7 +31,7 @@ use super::clock::{MachineClock, WallClock};
 use super::restore_hold::RestoreHold;
 use super::stored::StoredState;
 use crate::runtime::erased::BoxFuture;
-use crate::storage::WaitingWork;
+use crate::storage::{RecordFormat, WaitingWork};
 
 /// The future that a method of a [`StateStore`] returns.
 pub type Storing<T> = Pin<Box<dyn Future<Output = Result<T, SaveError>> + Send>>;
@@ -121,6 +121,12 @@ pub trait StateStore: Send + Sync + 'static {
     #[doc(hidden)]
     fn restore_hold(&self) -> Option<&RestoreHold> {
         None
+    }
+
+    /// Returns the newest format that all possible readers of the record and its messages know.
+    #[doc(hidden)]
+    fn record_format(&self) -> RecordFormat {
+        RecordFormat::default()
     }
 
     /// Returns whether a restore holds this actor in order to overwrite it.

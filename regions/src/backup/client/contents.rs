@@ -6,7 +6,7 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
-use quorate::host::EntryContent;
+use quorate::host::{EntryContent, RecordFormat};
 
 use crate::backup::format::lines::Counts;
 use crate::backup::format::reader::{BackupReader, open_stream};
@@ -37,6 +37,8 @@ pub(super) struct BackupContents {
     pub(super) unsent: u64,
     /// The names that the outboxes have messages for.
     pub(super) receivers: BTreeSet<String>,
+    /// The newest format of a record.
+    pub(super) format: RecordFormat,
 }
 
 impl BackupContents {
@@ -47,6 +49,7 @@ impl BackupContents {
             overdue: BTreeMap::new(),
             unsent: 0,
             receivers: BTreeSet::new(),
+            format: RecordFormat::default(),
         }
     }
 
@@ -58,11 +61,10 @@ impl BackupContents {
             .count(item);
         match item {
             BackupItem::Actor(actor) => {
-                let reminders = actor
-                    .state
-                    .clone()
-                    .map(|it| stored(it).reminder_facts())
-                    .unwrap_or_default();
+                let record = actor.state.clone().map(stored);
+                let format = record.as_ref().map(|it| it.record_format());
+                self.format = self.format.max(format.unwrap_or_default());
+                let reminders = record.map(|it| it.reminder_facts()).unwrap_or_default();
                 for it in reminders
                     .into_iter()
                     .filter(|it| WallTime::from(it.due) < self.overdue_by && !it.is_built_in())

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::durable::{SaveError, StateStore, StoredState, Storing};
-use quorate::host::{RestoreHold, RowStore, StateIndexes, WaitingWork, WallClock, drop_unsent};
+use quorate::host::{
+    RecordFormat, RestoreHold, RowStore, StateIndexes, WaitingWork, WallClock, drop_unsent,
+};
 
 use crate::lease::{STATE_BYTES_MAX, State};
 use crate::mutations::Mutation;
@@ -170,6 +172,10 @@ impl StateStore for OutboxStore {
 
     fn indexes(&self) -> Option<&dyn StateIndexes> {
         Some(self.indexes.as_deref()?)
+    }
+
+    fn record_format(&self) -> RecordFormat {
+        self.data.store.format.get()
     }
 
     fn restore_hold(&self) -> Option<&RestoreHold> {

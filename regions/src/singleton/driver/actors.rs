@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use crate::cluster_time::ClusterTime;
 use crate::config::{Config, Overrun, SingletonConfig};
 use crate::hosting::{
-    HoldForm, LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes,
+    HoldForm, LeaseStore, NodeProblems, Obstacle, OwnFormat, START_MAX, SingletonHost, StartNotes,
     StoreRequest, Task,
 };
 use crate::id::{Epoch, HostPort, Part, ResourceId};
@@ -43,7 +43,7 @@ pub(crate) struct HostedActors {
     starts: Arc<StartNotes>,
     manager: mpsc::Sender<Event>,
     stores: Weak<Stores>,
-    replica: OwnReplica,
+    replica: Arc<OwnReplica>,
     pub(super) problems: NodeProblems,
     pub(crate) journal: Option<Arc<NodeJournal>>,
 }
@@ -100,7 +100,7 @@ impl HostedActors {
             starts,
             manager,
             stores,
-            replica,
+            replica: Arc::new(replica),
             journal: None,
         }
     }
@@ -185,7 +185,8 @@ impl HostedActors {
                 } else {
                     &HoldForm::OF_SINGLETON
                 };
-                let replica = self.replica.clone();
+                let replica = OwnReplica::clone(&self.replica);
+                let format = OwnFormat(Arc::downgrade(&self.replica));
                 // A start is delayed if an earlier start has crashed this process. Create the
                 // future of that delay before spawning the task. Otherwise the delay could miss a
                 // stop that the very next command orders.
@@ -199,7 +200,7 @@ impl HostedActors {
                             starts,
                             (problems, queue),
                             (rows, journal),
-                            form,
+                            (form, format),
                             send,
                         );
                         return run_actor(host, lease, store, replica, reporter).await;

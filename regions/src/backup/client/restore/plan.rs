@@ -13,6 +13,7 @@ use crate::backup::client::holders::{ClusterData, Holders};
 use crate::backup::client::index::{FileIndex, ReminderFilter};
 use crate::backup::client::selection::receiver_name;
 use crate::backup::client::take;
+use crate::backup::client::upgrade;
 use crate::backup::format::BackupFile;
 use crate::backup::format::is_standard;
 use crate::backup::format::lines::FileHeader;
@@ -132,6 +133,7 @@ impl RestorePlan {
             receivers,
         };
         plan.check_nodes(&survey)?;
+        upgrade::check_readable(plan.index.contents.format, &survey).await?;
         let ended_confinements = plan.check_confinement(&holders.config)?;
         plan.check_places(&holders.config, &served, &namesakes)?;
         plan.check_epochs(printer)?;

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
+use quorate::host::RecordFormat;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -147,6 +148,19 @@ pub(super) async fn ask_for_hold<T: DeserializeOwned>(
         }
         (answer, _) => answer,
     }
+}
+
+/// Refuses to restore records that a node of the cluster could not read.
+pub(super) async fn check_readable(
+    records: RecordFormat,
+    survey: &ClusterData,
+) -> Result<(), String> {
+    if records == RecordFormat::Typed && has_old_node(survey).await {
+        let why = "the backup has records of format 7, which the cluster's nodes of 0.1.4 cannot \
+                   read; upgrade all nodes first";
+        return Err(why.to_owned());
+    }
+    Ok(())
 }
 
 async fn has_old_node(survey: &ClusterData) -> bool {
