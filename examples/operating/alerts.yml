@@ -73,7 +73,7 @@ groups:
           summary: Durable messages from {{ $labels.name }} do not arrive.
           action: "`quorate status` names a sender and the cause. Mend its receiver, or use `quorate drop-message`."
       - alert: QuorateWorkflowsStuck
-        expr: sum by (name, kind) (quorate_actor_problems{kind=~"workflow_stalled|call_overdue"}) > 0
+        expr: sum by (name, kind) (quorate_actor_problems{kind=~"workflow_stalled|workflow_failed|call_overdue"}) > 0
         for: 3m
         annotations:
           summary: Workflows of {{ $labels.name }} do not go on ({{ $labels.kind }}).

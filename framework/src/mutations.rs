@@ -106,6 +106,10 @@ pub enum ActorMutation {
     LoadsNoItems,
     /// A restored effect takes the result of an attempt whose items the restore has undone (F14).
     RestoreKeepsStreams,
+    /// A withdrawn effect is given up as not done, although it may have happened (F16).
+    WithdrawsInDoubt,
+    /// The reply to a workflow's call never says that the turn has changed nothing (Y8).
+    EachTurnChanges,
     /// A message whose attempt has failed counts as delivered (D5).
     DropsFailed,
     /// A sender tells its receiver to release its mark before the removal of the messages is

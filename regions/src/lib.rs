@@ -218,6 +218,8 @@ pub mod testing;
 mod upgrade;
 #[cfg(feature = "workflows")]
 mod workflow;
+#[cfg(any(feature = "admin", feature = "workflows"))]
+mod workflow_orders;
 #[cfg(feature = "workflows")]
 pub mod workflows;
 

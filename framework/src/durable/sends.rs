@@ -6,7 +6,7 @@ use std::marker::PhantomData;
 
 use super::Saving;
 use super::autosave::Autosaved;
-use super::callbacks::MethodTaking;
+use super::callbacks::{MethodTaking, method_of};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::refs::raw_ref::To;
@@ -16,6 +16,7 @@ use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, RefName};
 use crate::message::Message;
 use crate::message::form::Form;
+use crate::message::schema::Schema;
 use crate::storage::{
     AnswerForm, AnyValue, Callback, EntryChange, MessageKind, SaveError, SavedMessage, StoredState,
     UnsentMessage,
@@ -39,13 +40,27 @@ pub struct DurableCall<A, M>(EncodedMessage, PhantomData<fn(A, M)>);
 /// A durable message without its types: the name of its method, and either its receiver and encoded
 /// arguments, or the reason why it cannot be sent.
 #[derive(Debug)]
-pub struct EncodedMessage(&'static str, Result<(RefName, SavedMessage), String>);
+pub struct EncodedMessage(&'static str, Result<AddressedMessage, String>);
+
+#[derive(Debug)]
+struct AddressedMessage {
+    to: RefName,
+    message: SavedMessage,
+    arguments: Option<&'static Schema>,
+    is_async: bool,
+}
 
 impl<A: Actor> Context<A> {
     /// Saves a message that must arrive, as in `cx.send(to.add(cents)).stage()`. [`Saving::send`]
     /// has the guarantees and an example.
     pub fn send<M: Method>(&mut self, message: impl DurableMessage<A, M>) -> Saving<'_, A> {
         Saving::new(self, Vec::new()).send(message)
+    }
+
+    /// As [`send`](Self::send), for a message that no longer borrows its receiver.
+    #[doc(hidden)]
+    pub fn send_encoded(&mut self, message: EncodedMessage) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).send_encoded(message)
     }
 }
 
@@ -200,7 +215,12 @@ impl EncodedMessage {
         };
         let parts = Named::of(to).ok_or_else(no_name).and_then(|(to, _)| {
             let message = SavedMessage::of(&method, Form::Saved).map_err(|it| it.to_string())?;
-            Ok((to.name, message))
+            Ok(AddressedMessage {
+                to: to.name,
+                arguments: method_of::<M::Actor>(&message.method).map(|it| it.arguments),
+                message,
+                is_async: M::KIND.is_async,
+            })
         });
         Self(M::NAME, parts)
     }
@@ -210,13 +230,34 @@ impl EncodedMessage {
     /// # Errors
     /// The reason why the message cannot be saved.
     pub fn target(&self) -> Result<[&str; 3], String> {
-        let (to, message) = self.1.as_ref().map_err(|why| refusal(self.0, why))?;
+        let AddressedMessage { to, message, .. } =
+            self.1.as_ref().map_err(|why| refusal(self.0, why))?;
         Ok([to.parts().0, to.parts().1, &message.method])
+    }
+
+    /// Returns the arguments with their schema, unless the message cannot be saved.
+    pub fn arguments(&self) -> Option<(&'static Schema, &StoredState)> {
+        let addressed = self.1.as_ref().ok()?;
+        Some((addressed.arguments?, &addressed.message.arguments))
+    }
+
+    /// Returns whether the message is for an async method.
+    pub fn is_async(&self) -> bool {
+        self.1.as_ref().is_ok_and(|it| it.is_async)
+    }
+
+    /// Gives the message another receiver of the same type.
+    #[must_use]
+    pub fn to(mut self, receiver: RefName) -> Self {
+        if let Ok(addressed) = &mut self.1 {
+            addressed.to = receiver;
+        }
+        self
     }
 
     /// Returns the arguments, unless the message cannot be saved.
     pub fn arguments_mut(&mut self) -> Option<&mut StoredState> {
-        Some(&mut self.1.as_mut().ok()?.1.arguments)
+        Some(&mut self.1.as_mut().ok()?.message.arguments)
     }
 
     /// Names the method of the sender that gets the reply. Its arguments are `value` and then an
@@ -225,28 +266,31 @@ impl EncodedMessage {
     pub fn then_undecoded(self, method: &str, value: AnyValue) -> Self {
         self.with_callback(Ok(Callback {
             method: method.to_owned(),
-            form: AnswerForm::Undecoded,
+            form: AnswerForm::WithChange,
             actor: None,
             value: Some(value),
         }))
     }
 
     fn with_callback(self, callback: Result<Callback, String>) -> Self {
-        let parts = self.1.and_then(|(to, mut message)| {
-            message.kind = MessageKind::Call(Box::new(callback?));
-            Ok((to, message))
+        let parts = self.1.and_then(|mut addressed| {
+            addressed.message.kind = MessageKind::Call(Box::new(callback?));
+            Ok(addressed)
         });
         Self(self.0, parts)
     }
 
     fn into_change(self, sender: &Header) -> Result<EntryChange, SaveError> {
         let refused = |why: &str| SaveError::Failed(refusal(self.0, why));
-        let (to, mut message) = self.1.map_err(|why| refused(&why))?;
+        let AddressedMessage {
+            to, mut message, ..
+        } = self.1.map_err(|why| refused(&why))?;
         if let Some(caller) = message.caller_mut() {
             let why = "only a singleton, a keyed actor or a child of a cluster can get its reply";
             *caller = Some(sender.named().ok_or_else(|| refused(why))?.name.clone());
         }
-        Ok(EntryChange::Send(UnsentMessage::new(to, message.traced())))
+        let unsent = UnsentMessage::new(to, message.traced());
+        Ok(EntryChange::Send(Box::new(unsent)))
     }
 }
 

@@ -73,6 +73,7 @@
 //!                      took over an actor's reminders
 //! ```
 
+mod arguments;
 mod calls;
 mod index_rows;
 mod steps;
@@ -130,10 +131,16 @@ pub use crate::durable::effects::{EffectFunction, MovingEffects};
 pub use crate::storage::{EFFECT_RECEIVER, EffectResults};
 
 // Steps of workflows, whose types their actor does not know.
-pub use self::steps::{convert_any, read_any, without_requests, workflow_types};
+pub use self::arguments::SavedArguments;
+pub use self::steps::{
+    MessageOrigin, convert_any, note_premature, origin_of_turn, read_any, record_format, store_of,
+    without_requests, workflow_types,
+};
 pub use crate::durable::autosave::Autosaved;
 pub use crate::durable::effects::UnsavedEffect;
 pub use crate::durable::sends::EncodedMessage;
+pub use crate::message::schema::ValueDifference;
+pub use crate::runtime::log_limiter::LogLimiter;
 pub use crate::storage::{AnyAnswer, AnyValue, SavedTrace};
 
 // Calls in JSON.

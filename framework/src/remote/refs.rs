@@ -273,6 +273,14 @@ impl Receivers for System {
         self.effects().drop_attempt(effect);
     }
 
+    fn take_harmless(
+        &self,
+        effect: crate::storage::Mark,
+        lease: Option<&crate::lease::Lease>,
+    ) -> bool {
+        self.effects().take_harmless(effect, lease)
+    }
+
     fn has_attempt(&self, life: u128) -> bool {
         self.effects().has_attempt(life)
     }

@@ -14,7 +14,7 @@ pub(crate) const LOGGED_IN_FULL: u64 = 100;
 /// single event is never missed, the last line of a flood counts at least half of its events, and a
 /// million events write 20 lines. This needs no timer.
 #[derive(Debug, Default)]
-pub(crate) struct LogLimiter {
+pub struct LogLimiter {
     window: Mutex<Option<Window>>,
     /// The number of events at the start of each window that are all logged.
     in_full: u64,
@@ -27,13 +27,14 @@ struct Window {
 }
 
 impl LogLimiter {
-    pub(crate) const fn new() -> Self {
+    /// Creates a limiter that has counted nothing.
+    pub const fn new() -> Self {
         Self::in_full(0)
     }
 
     /// Creates a limiter that also logs each of the first `events` of a window. This suits log
     /// lines that each name a different object.
-    pub(crate) const fn in_full(events: u64) -> Self {
+    pub const fn in_full(events: u64) -> Self {
         Self {
             window: Mutex::new(None),
             in_full: events,
@@ -42,7 +43,7 @@ impl LogLimiter {
 
     /// Counts one event. If the event should be logged, returns the number of events in this window
     /// so far.
-    pub(crate) fn count(&self) -> Option<u64> {
+    pub fn count(&self) -> Option<u64> {
         self.count_at(Instant::now())
     }
 

@@ -1,7 +1,8 @@
 //! [`AnyValue`] and [`AnyAnswer`]: values whose Rust type their holder does not know.
 //!
-//! Both are saved, so their layout must never change. The code that renders an archive as JSON
-//! recognises an `AnyValue` by the name of its first field, and shows the wrapped value.
+//! Both are saved, so they may change only by the rules for users' saved types. The code that
+//! renders an archive as JSON recognises an `AnyValue` by the name of its first field, and shows
+//! the wrapped value.
 
 use std::fmt;
 
@@ -29,6 +30,8 @@ pub enum AnyAnswer {
     Error(AnyValue),
     /// The turn could not be saved, for the given reason, and was undone. The call may be repeated.
     Refusal(String),
+    /// The reply of a turn that has changed, staged and sent nothing.
+    Unchanged(AnyValue),
 }
 
 #[allow(clippy::missing_errors_doc)]
@@ -72,7 +75,16 @@ impl AnyValue {
         Ok(types().convert(data)?.1)
     }
 
-    pub(super) fn layout(&self) -> Result<Layout, Mismatch> {
+    pub(crate) fn archive(&self) -> &[u8] {
+        &self.any_archive
+    }
+
+    /// Returns whether the value has exactly this schema and these bytes.
+    pub(crate) fn is(&self, schema: &str, archive: &[u8]) -> bool {
+        self.any_archive == archive && self.any_schema == schema
+    }
+
+    pub(crate) fn layout(&self) -> Result<Layout, Mismatch> {
         Layout::parse(&self.any_schema)
     }
 }

@@ -115,6 +115,17 @@ impl StoredState {
         Some(end.next_multiple_of(16))
     }
 
+    /// Returns the text of the schema that was saved with the value.
+    pub(crate) fn schema(&self) -> Option<&str> {
+        self.data()?.schema()
+    }
+
+    /// Returns the archive of a value that is not packed, without its prefix.
+    pub(crate) fn archive(&self) -> &[u8] {
+        let archive = self.prefix_bytes().and_then(|at| self.bytes.get(at..));
+        archive.unwrap_or(&self.bytes)
+    }
+
     /// Returns the actor's own state. `None` if there are only reminders and receipts.
     pub(crate) fn data(&self) -> Option<StoredData<'_>> {
         let (shape, bytes) = self

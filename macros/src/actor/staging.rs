@@ -7,7 +7,7 @@ use syn::{FnArg, Pat};
 use super::model::{Message, ParamKind};
 
 /// The methods of the context that begin a change.
-const CHANGES: [&str; 12] = [
+const CHANGES: [&str; 13] = [
     "append",
     "cancel_effect",
     "cancel_reminder",
@@ -20,6 +20,7 @@ const CHANGES: [&str; 12] = [
     "remove_range",
     "run",
     "send",
+    "send_encoded",
 ];
 
 /// Returns whether the method's own body begins a change on its context, as in `cx.put(..)`.

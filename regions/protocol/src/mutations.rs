@@ -321,6 +321,30 @@ pub enum Mutation {
     RacesByBeginning,
     /// All effects of a workflow have the same key (breaks Y5).
     KeyLacksStep,
+    /// A replay goes on although a saved step has other arguments (breaks Y2).
+    IgnoresArguments,
+    /// The function does not run a second time before new work is saved (breaks Y2).
+    RunsOnlyOnce,
+    /// An answer wins a race against a signal that has come before it (breaks Y3).
+    AnswersWinRaces,
+    /// A wait for one subject takes any signal of its kind (breaks Y6).
+    TakesEachSubject,
+    /// A signal is taken although the function has returned (breaks Y6).
+    TakesLateSignals,
+    /// A dropped effect is tried again, and a dropped child goes on (breaks Y7).
+    RecallsNothing,
+    /// A cancellation does not wait for a step that cannot be undone (breaks Y9).
+    CancelsDuringStep,
+    /// After a rollback, a function goes on although it may repeat a guarded step (breaks Y11).
+    LeavesEachSection,
+    /// The id of a deleted workflow can be started again at once (breaks Y12).
+    FreesIds,
+    /// A new holder does not replay the open workflows of its shard (breaks Y13).
+    RechecksNothing,
+    /// A workflow is resumed although a step has followed its failure (breaks Y14).
+    ResumesAfterUndo,
+    /// A start is admitted however many workflows run (breaks Y15).
+    AdmitsEachStart,
     /// A signal stays for the next wait although an earlier wait has taken it (breaks Y6).
     WaitLeavesSignal,
     /// A step that the function has dropped is not undone (breaks Y7).

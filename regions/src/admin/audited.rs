@@ -13,6 +13,7 @@ use crate::access::{AuditEntry, AuditResult, AuditedAction, Principal, Right};
 use crate::formation::RegionGoal;
 use crate::hosting::UnsentRequest;
 use crate::sharding::KeyAction;
+use crate::workflow_orders::Mending;
 
 /// A command of an operator, with the right that it needs.
 pub(super) struct AuditedCommand {
@@ -139,12 +140,24 @@ impl AuditedCommand {
     pub(super) fn workflows(name: &str, request: &WorkflowRequest) -> Self {
         let action = AuditedAction::new("workflows", name);
         match request {
-            WorkflowRequest::List { .. } => Self::new(Right::Read, action.repeating()),
+            WorkflowRequest::List { .. }
+            | WorkflowRequest::ListEnded { .. }
+            | WorkflowRequest::Count(_) => Self::new(Right::Read, action.repeating()),
             WorkflowRequest::History { id, .. } => {
                 Self::new(Right::Read, action.key(&**id).repeating())
             }
             WorkflowRequest::Cancel { id } => {
                 Self::new(Right::Change, action.key(&**id).detail("cancel"))
+            }
+            WorkflowRequest::Mend { id, order } => {
+                let detail = match order {
+                    Mending::ForceCancel => "cancel by force".to_owned(),
+                    Mending::AcceptChanges { .. } => "accept changes".to_owned(),
+                    Mending::Resume { .. } => "resume".to_owned(),
+                    Mending::Skip { step, .. } => format!("skip {step}"),
+                    Mending::Dismiss => "dismiss".to_owned(),
+                };
+                Self::new(Right::Change, action.key(&**id).detail(&detail))
             }
         }
     }

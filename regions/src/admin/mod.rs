@@ -67,4 +67,4 @@ pub(crate) use self::server::serve;
 #[cfg(feature = "cli")]
 pub(crate) use self::state::{JsonRecord, StateRequest};
 #[cfg(feature = "cli")]
-pub(crate) use self::workflows::{JsonEvent, JsonWorkflow, WorkflowRequest};
+pub(crate) use self::workflows::{JsonCounts, JsonEvent, JsonWorkflow, Period, WorkflowRequest};

@@ -1,9 +1,10 @@
-//! Answers about workflows: those that have not ended, the history of one, and its cancellation.
+//! Answers about workflows: their lists and counts, the history of one, and the orders for it.
 
 use quorate::message;
 
 use super::node::{AdminNode, AdminReply, NOT_FOUND};
 use super::records::full_name;
+use crate::workflow_orders::{Ending, Mending};
 
 /// An operator's request about the workflows of one kind.
 #[message]
@@ -19,15 +20,35 @@ pub(crate) enum WorkflowRequest {
     History { id: String, skipped: u64 },
     /// Returns whether the workflow is cancelled now.
     Cancel { id: String },
+    /// Returns the next [`JsonWorkflow`]s that have ended in this way, the latest first. `after` is
+    /// the end and the id of the last one so far.
+    ListEnded {
+        ending: Ending,
+        period: Period,
+        after: Option<(u64, String)>,
+    },
+    /// Returns the [`JsonCounts`], with the ends within a period.
+    Count(Period),
+    /// Returns the words for what the workflow does now.
+    Mend { id: String, order: Mending },
 }
 
-/// A workflow that had not ended a moment ago. Times are milliseconds since 1970.
+/// The first and the last time of a period, in milliseconds since 1970.
+pub(crate) type Period = (u64, u64);
+
+/// The word for each group of workflows, and their number.
+#[cfg(any(feature = "cli", feature = "workflows"))]
+pub(crate) type JsonCounts = Vec<(String, usize)>;
+
+/// A workflow as it was a moment ago. Times are milliseconds since 1970.
 #[cfg(any(feature = "cli", feature = "workflows"))]
 #[derive(serde::Serialize, serde::Deserialize)]
 pub(crate) struct JsonWorkflow {
     pub(crate) id: String,
     pub(crate) stage: String,
     pub(crate) started_at: u64,
+    #[serde(default)]
+    pub(crate) ended_at: u64,
     pub(crate) open_steps: Vec<String>,
     pub(crate) problem: Option<String>,
 }
@@ -63,18 +84,27 @@ pub(super) mod answers {
 
     use futures_util::future::try_join_all;
     use quorate::HandlerError;
+    use quorate::durable::TableKey;
+    use quorate::host::BorrowedKey;
 
-    use super::{AdminReply, JsonEvent, JsonWorkflow, NOT_FOUND, WorkflowRequest, full_name};
+    use super::{
+        AdminReply, JsonCounts, JsonEvent, JsonWorkflow, NOT_FOUND, Period, WorkflowRequest,
+        full_name,
+    };
     use crate::admin::node::{CONFLICT, NO_ANSWER, json, no_answer};
     use crate::admin::records::unread;
     use crate::records::WallTime;
-    use crate::sharding::KeyedActors;
-    use crate::workflow::{OPEN, Stage, Summary, WorkflowActor};
+    use crate::sharding::{IndexQuery, KeyedActors};
+    use crate::workflow::{ENDED, OPEN, Stage, Summary, WorkflowActor};
+    use crate::workflow_orders::Ending;
 
     /// The most workflows in one answer. Their states are read concurrently.
     const PAGE_WORKFLOWS: usize = 256;
+    const COUNTED_ROWS: usize = 16_384;
     /// The time limit of a call to a workflow. It outlasts a fail-over.
     const CALL_TIMEOUT: Duration = Duration::from_secs(20);
+
+    const AFTER_COMMIT: &str = "failed after commit";
 
     type Actors = KeyedActors<WorkflowActor>;
 
@@ -94,7 +124,7 @@ pub(super) mod answers {
         // Avoid `NOT_FOUND`, which the command takes for an unknown name. It would then ask all
         // other nodes.
         let refused = |error: HandlerError| {
-            let status = if error.status() == NOT_FOUND {
+            let status = if [NOT_FOUND, CONFLICT].contains(&error.status()) {
                 CONFLICT
             } else {
                 NO_ANSWER
@@ -102,7 +132,28 @@ pub(super) mod answers {
             (status, error.to_string())
         };
         match request {
-            WorkflowRequest::List { stalled, after } => list(actors, stalled.into(), after).await,
+            WorkflowRequest::List { stalled, after } => {
+                let key = u8::from(stalled);
+                list(
+                    actors,
+                    actors.index(OPEN).get(&key),
+                    after.map(|id| (key, id)),
+                )
+                .await
+            }
+            WorkflowRequest::ListEnded {
+                ending,
+                period,
+                after,
+            } => {
+                let after = after.map(|(time, id)| ((ending as u8, time), id));
+                list(actors, ended(actors, ending, period).rev(), after).await
+            }
+            WorkflowRequest::Count(period) => json(&counts(actors, period).await?),
+            WorkflowRequest::Mend { id, order } => {
+                let reply = actors.get(&id).mend(order).timeout(CALL_TIMEOUT).await;
+                json(&reply.map_err(|it| no_answer(&it))?.map_err(refused)?)
+            }
             WorkflowRequest::History { id, skipped } => {
                 let page = actors
                     .get(&id)
@@ -123,15 +174,68 @@ pub(super) mod answers {
             }
             WorkflowRequest::Cancel { id } => {
                 let reply = actors.get(&id).cancel().timeout(CALL_TIMEOUT).await;
+                if reply.is_err()
+                    && let Ok(Some(summary)) = actors.saved::<Summary>(&id).await
+                    && summary.awaits_cancel
+                {
+                    let why = "the request is saved, and waits for a step that cannot be undone; \
+                               it is granted if that step fails";
+                    return Err((CONFLICT, why.to_owned()));
+                }
                 json(&reply.map_err(|it| no_answer(&it))?.map_err(refused)?)
             }
         }
     }
 
-    async fn list(actors: &Actors, stalled: u8, after: Option<String>) -> AdminReply {
-        let mut rows = actors.index(OPEN).get(&stalled).limit(PAGE_WORKFLOWS);
-        if let Some(id) = after {
-            rows = rows.after(&stalled, &id);
+    fn ended(actors: &Actors, ending: Ending, (since, until): Period) -> IndexQuery<(u8, u64), ()> {
+        (actors.index(ENDED)).range((ending as u8, since)..=(ending as u8, until))
+    }
+
+    async fn counts(actors: &Actors, period: Period) -> Result<JsonCounts, (u16, String)> {
+        let mut counts = Vec::new();
+        for (word, key) in [("stalled", 1), ("under way", 0)] {
+            counts.push((
+                word.to_owned(),
+                count(|| actors.index(OPEN).get(&key)).await?,
+            ));
+        }
+        for (word, ending) in [
+            ("done", Ending::Done),
+            ("cancelled", Ending::Cancelled),
+            ("failed", Ending::Failed),
+            (AFTER_COMMIT, Ending::FailedAfterCommit),
+        ] {
+            counts.push((
+                word.to_owned(),
+                count(|| ended(actors, ending, period)).await?,
+            ));
+        }
+        Ok(counts)
+    }
+
+    async fn count<K: TableKey + BorrowedKey>(
+        rows: impl Fn() -> IndexQuery<K, ()>,
+    ) -> Result<usize, (u16, String)> {
+        let (mut count, mut query) = (0, rows());
+        loop {
+            let page = query.limit(COUNTED_ROWS).await;
+            let page = page.map_err(|it| (NO_ANSWER, it.to_string()))?;
+            count += page.len();
+            match page.get(COUNTED_ROWS - 1) {
+                Some(last) => query = rows().after(&last.key, &last.actor),
+                None => return Ok(count),
+            }
+        }
+    }
+
+    async fn list<K: TableKey + BorrowedKey>(
+        actors: &Actors,
+        rows: IndexQuery<K, ()>,
+        after: Option<(K, String)>,
+    ) -> AdminReply {
+        let mut rows = rows.limit(PAGE_WORKFLOWS);
+        if let Some((key, id)) = after {
+            rows = rows.after(&key, &id);
         }
         let rows = rows.await.map_err(|it| (NO_ANSWER, it.to_string()))?;
         let described = rows.into_iter().map(async |row| {
@@ -141,9 +245,12 @@ pub(super) mod answers {
                 id: row.actor,
                 stage: match summary.stage {
                     Stage::Running | Stage::Waiting if summary.is_cancelled => "cancelling".into(),
-                    stage => format!("{stage:?}").to_lowercase(),
+                    Stage::Running if summary.awaits_cancel => "cancel waits".into(),
+                    _ if summary.ending() == Some(Ending::FailedAfterCommit) => AFTER_COMMIT.into(),
+                    stage => stage.word().to_owned(),
                 },
                 started_at: summary.started_at,
+                ended_at: summary.ended_at.max(summary.started_at),
                 open_steps: summary.open_steps,
                 problem: summary.stall.map(|it| it.0),
             })

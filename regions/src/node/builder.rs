@@ -16,7 +16,7 @@ use crate::config::Config;
 use crate::groups::{GroupExchange, NodeGroups};
 use crate::sharding::{
     ChildrenFactory, ClusterSupervisor, Index, KeyedActors, KeyedFactory, OlderArguments,
-    PlacedName, STORE_REPORTER, ShardFactory, StoreReporter,
+    PlacedName, STORE_REPORTER, ShardFactory, ShardWork, StoreReporter,
 };
 use crate::singleton::Event;
 
@@ -34,6 +34,9 @@ type Registration = (
     &'static str,
     Box<dyn FnOnce(&mut Registrar<'_>) -> Result<Registered, JoinError> + Send>,
 );
+
+/// Returns the work that begins whenever this node opens a shard of one place of a name.
+type OnOpen = Box<dyn Fn(&System, &PlacedName) -> ShardWork + Send>;
 
 /// Starts a local actor.
 type LocalStart = Box<dyn FnOnce(System) -> BoxFuture<'static, Result<(), StartError>> + Send>;
@@ -145,9 +148,19 @@ impl ClusterBuilder {
     ///
     /// The section `[singletons.NAME]` of the configuration file says where they may run.
     pub fn keyed<A: Actor>(
+        self,
+        name: Name<A>,
+        spec: impl Fn(&str) -> ChildSpec<A> + Send + Sync + 'static,
+    ) -> Self {
+        self.keyed_with(name, spec, None)
+    }
+
+    /// As [`keyed`](Self::keyed), with work for each shard that opens.
+    pub(super) fn keyed_with<A: Actor>(
         mut self,
         name: Name<A>,
         spec: impl Fn(&str) -> ChildSpec<A> + Send + Sync + 'static,
+        on_open: Option<OnOpen>,
     ) -> Self {
         self.indexes.note_keyed(name.as_str());
         let spec = Arc::new(spec);
@@ -160,6 +173,7 @@ impl ClusterBuilder {
                 indexes: node.indexes.of(name.as_str(), &node.system),
                 system: node.system.clone(),
                 running: Arc::clone(&node.running),
+                on_open: on_open.as_ref().map(|it| it(&node.system, placed)),
             };
             Some(Arc::new(keyed) as Arc<dyn ShardFactory>)
         };

@@ -2,11 +2,14 @@
 
 use std::sync::Arc;
 
-use quorate::Name;
 use quorate::message::Storable;
+use quorate::{Name, System};
 
 use super::{Client, Cluster, ClusterBuilder, InCluster};
-use crate::workflow::{OPEN, Steps, Summary, Workflow, WorkflowActor, WorkflowCode, Workflows};
+use crate::sharding::{PlacedName, ShardWork};
+use crate::workflow::{
+    ENDED, OPEN, Rechecks, Steps, Summary, Workflow, WorkflowActor, WorkflowCode, Workflows,
+};
 
 impl ClusterBuilder {
     /// Adds a kind of [workflows](crate::workflows) with its function. [`Cluster::workflows`]
@@ -45,9 +48,23 @@ impl ClusterBuilder {
     }
 
     fn add_workflow(self, name: Name<WorkflowActor>, code: WorkflowCode) -> Self {
-        let code = Arc::new(code);
-        let builder = self.keyed(name, move |_| WorkflowActor::spec(Arc::clone(&code)));
-        builder.index(name, OPEN, Summary::row)
+        let (code, rechecks) = (Arc::new(code), Rechecks::new(name.as_str()));
+        let on_open = move |system: &System, placed: &PlacedName| -> ShardWork {
+            let (system, rechecks) = (system.clone(), Arc::clone(&rechecks));
+            let place = placed.place.as_ref().map(|it| it.0.to_string());
+            Box::new(move |shard| {
+                let (system, place) = (system.clone(), place.clone());
+                let actors = move || match place {
+                    Some(place) => system.keyed(name).at(&place),
+                    None => system.keyed(name),
+                };
+                Arc::clone(&rechecks).of_shard(actors, shard)
+            })
+        };
+        let spec = move |_: &str| WorkflowActor::spec(Arc::clone(&code));
+        self.keyed_with(name, spec, Some(Box::new(on_open)))
+            .index(name, OPEN, Summary::open_row)
+            .index(name, ENDED, Summary::ended_row)
     }
 }
 

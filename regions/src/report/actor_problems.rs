@@ -22,16 +22,12 @@ pub(crate) const FAILURES_MIN: u32 = 5;
 const FAILURE_LASTS: Duration = Duration::from_mins(1);
 /// The words with which the status refers to a reminder that delivers the answer of an effect.
 const ANSWER: &str = "the answer of an effect";
-/// A workflow reports a problem through the name of its reminder. If the workflow has stalled, the
-/// name is this prefix followed by the reason. If a call is overdue, the name is `OVERDUE_CALL`
-/// followed by the name of the step.
-pub(crate) const STALLED_WORKFLOW: &str = "quorate.workflow.stalled: ";
-pub(crate) const OVERDUE_CALL: &str = "quorate.workflow.overdue: ";
 /// The most keys that a table remembers for one kind of problem.
 const KEYS_MAX: usize = 64;
 
 /// The kinds of problems, the worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(not(feature = "workflows"), allow(dead_code))]
 pub(crate) enum ActorProblem {
     /// A handler does not yield, although its actor was told to stop.
     Blocked,
@@ -61,6 +57,8 @@ pub(crate) enum ActorProblem {
     Undelivered,
     /// A workflow cannot go on. The detail is the reason.
     WorkflowStalled,
+    /// A workflow has failed after its commit.
+    WorkflowFailed,
     /// A call of a workflow has had no reply for a minute. The detail is its step.
     CallOverdue,
     /// The function of an index fails for the state of the key.
@@ -97,6 +95,7 @@ impl ActorProblem {
             Self::EntriesFail => "entries_fail",
             Self::Undelivered => "undelivered",
             Self::WorkflowStalled => "workflow_stalled",
+            Self::WorkflowFailed => "workflow_failed",
             Self::CallOverdue => "call_overdue",
             Self::IndexFails => "index_fails",
             Self::IndexLags => "index_lags",
@@ -119,6 +118,8 @@ pub(crate) struct Finding {
     pub(crate) detail: String,
     /// The kind of work that the detail describes, if it describes any.
     pub(crate) work: Option<WaitingKind>,
+    /// Whether the detail describes a reminder that Quorate has set.
+    pub(crate) is_built_in: bool,
     pub(crate) count: usize,
     /// For `WorkWaits`, the time (in milliseconds since 1970) since which the work of `key` has
     /// waited. It is 0 for other kinds of problems.
@@ -142,6 +143,7 @@ pub(crate) struct ProblemTable {
 struct Noted {
     detail: String,
     work: Option<WaitingKind>,
+    is_built_in: bool,
     until: Option<WallTime>,
 }
 
@@ -171,8 +173,8 @@ impl ProblemTable {
     ) {
         let noted = Noted {
             detail: why,
-            work: None,
             until: Some(now.after(FAILURE_LASTS)),
+            ..Noted::default()
         };
         self.insert(kind, key, noted);
     }
@@ -185,13 +187,6 @@ impl ProblemTable {
                 Some(found) => self.insert(kind, key, Noted::of(found)),
                 None => self.remove(kind, key),
             }
-        }
-        for (kind, start) in [
-            (ActorProblem::WorkflowStalled, STALLED_WORKFLOW),
-            (ActorProblem::CallOverdue, OVERDUE_CALL),
-        ] {
-            let detail = reminders.iter().find_map(|it| it.name.strip_prefix(start));
-            self.set(kind, key, detail.map(str::to_owned));
         }
         self.note_answers(now, key, reminders);
         let next = reminders.iter().min_by_key(|it| it.due);
@@ -323,6 +318,7 @@ impl ProblemTable {
             key: key.to_owned(),
             detail,
             work: Some(kind),
+            is_built_in: false,
             count: keys.len(),
             since,
         })
@@ -384,6 +380,7 @@ impl Noted {
         Self {
             detail,
             work,
+            is_built_in: reminder.is_built_in(),
             until: None,
         }
     }
@@ -400,6 +397,7 @@ impl Finding {
             key: key.clone(),
             detail: noted.detail.clone(),
             work: noted.work,
+            is_built_in: noted.is_built_in,
             count: 1 + keys.count(),
             since: 0,
         })

@@ -40,8 +40,6 @@ mod waiting;
 
 pub(crate) use access_rules::{absent_revocations, other_rules};
 pub(crate) use actor_problems::{ActorProblem, Finding, LATE_AFTER, ProblemTable};
-#[cfg(feature = "workflows")]
-pub(crate) use actor_problems::{OVERDUE_CALL, STALLED_WORKFLOW};
 pub(crate) use formats::{MemberFormats, agreed_format};
 pub use hand_off::{HandOffError, HandOffTarget, HandedOff};
 pub(crate) use history::{History, NewHolder};

@@ -109,10 +109,8 @@ impl Subject {
 fn sentence(subject: &Subject, finding: &Finding) -> String {
     let (name, key) = (subject.name(), shortened(&finding.key, KEY_CHARS_MAX));
     let detail = printable(&shortened(&finding.detail, DETAIL_CHARS_MAX));
-    // Do not suggest cancelling a reminder that delivers the answer of an effect, because that
-    // would lose the answer.
-    let has_commands =
-        matches!(subject, Subject::Keys(_)) && finding.work != Some(WaitingKind::Answer);
+    // Do not suggest cancelling a reminder that Quorate has set, because its work would be lost.
+    let has_commands = matches!(subject, Subject::Keys(_)) && !finding.is_built_in;
     let commands = |text| if has_commands { text } else { "" };
     let others = if finding.count > 1 { " and others" } else { "" };
     let actor = match subject {
@@ -158,12 +156,15 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
             "the store keeps failing for the entries of {name}, so their reads and saves may fail: {detail}; check the disks of the regions, or the database"
         ),
         ActorProblem::Undelivered => format!(
-            "{actor} keeps a message or an effect until it succeeds or you use `quorate drop-message`: {}",
+            "{actor} keeps a message or an effect, and tries it again until it succeeds; `quorate messages` shows it: {}",
             printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
         ),
         ActorProblem::WorkflowStalled => format!(
             "the workflow {key:?}{others} of {name} has stalled, and goes on once you mend the cause; see `quorate workflows`: {}",
             printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
+        ),
+        ActorProblem::WorkflowFailed => format!(
+            "the workflow {key:?}{others} of {name} has failed after its commit, so its steps stay half done; see `quorate workflows --failed`, and --resume or --dismiss it"
         ),
         ActorProblem::CallOverdue => format!(
             "the workflow {key:?}{others} of {name} has waited for more than a minute for the reply to its step {detail:?}; `quorate workflows` shows the receiver, and `quorate messages` the call or the reply that is stuck"
@@ -302,6 +303,7 @@ mod tests {
                     key,
                     detail,
                     work: None,
+                    is_built_in: false,
                     count: 1,
                     since: 0,
                 };
@@ -322,6 +324,7 @@ mod tests {
                 key: key.repeat(300),
                 detail: format!("\x1b[2J{}", "e".repeat(1_000)),
                 work: None,
+                is_built_in: false,
                 count: 1,
                 since: 0,
             };

@@ -136,6 +136,12 @@ impl SingletonHost for HostedShard {
             let _ = own.store.operator_stop.set(());
             shard.expire_lease();
         });
+        if let Some(work) = actors
+            .background(self.number)
+            .filter(|_| !self.name.is_paused)
+        {
+            data.records.spawn(work);
+        }
         let held = actors.create(&self.name, lease.clone(), data);
         *self.held.lock() = Some(Arc::clone(&held));
         let started = Arc::clone(&self.singleton).spawn(lease.of_shard(), None);

@@ -84,7 +84,7 @@ impl DueTimes {
 }
 
 impl KeyStore {
-    pub(crate) fn new(
+    pub(super) fn new(
         key: &Arc<str>,
         records: Arc<ShardRecords>,
         lifetime: Option<Duration>,
@@ -120,6 +120,25 @@ impl KeyStore {
     /// Returns whether the actor was to stop as expected, but its last write has failed.
     pub(crate) fn has_unsaved_end(&self) -> bool {
         self.shared.loaded.lock().has_unsaved_end
+    }
+
+    /// Notes or clears problems that only the actor knows of.
+    #[cfg(feature = "workflows")]
+    pub(crate) fn note_problems(
+        &self,
+        problems: impl IntoIterator<Item = (crate::report::ActorProblem, Option<String>)>,
+    ) {
+        let mut table = self.shared.records.lease_problems().table();
+        for (kind, detail) in problems {
+            table.set(kind, &self.shared.key, detail);
+        }
+    }
+
+    /// Notes that the actor has refused a call because of an overload.
+    #[cfg(feature = "workflows")]
+    pub(crate) fn note_overload(&self) {
+        let problems = self.shared.records.lease_problems();
+        problems.note_failure(crate::report::ActorProblem::Overloaded, "", String::new());
     }
 
     pub(crate) fn set_first_slot(&self, slot: Option<StoreSlot>) {

@@ -66,7 +66,9 @@ pub(crate) use hosted_shard::HostedShard;
 pub use index::{Index, IndexError, IndexQuery, IndexRow};
 #[cfg(feature = "admin")]
 pub(crate) use key_action::KeyAction;
-pub(crate) use keyed::KeyedFactory;
+#[cfg(feature = "workflows")]
+pub(crate) use key_store::KeyStore;
+pub(crate) use keyed::{KeyedFactory, ShardWork};
 pub(crate) use name::{HostedName, NodeStores};
 #[cfg(any(feature = "admin", feature = "gateway"))]
 pub(crate) use shard::KEY_BYTES_MAX;

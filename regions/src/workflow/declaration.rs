@@ -9,6 +9,7 @@ use quorate::host::{AnyValue, Body, Schema, StoredTypes, read_any, workflow_type
 use quorate::message::Storable;
 use quorate::{Name, System};
 
+use super::admission::StartAdmission;
 use super::history::{HistoryEvent, encode};
 use super::step::{LocalTask, signal_part};
 use super::{Steps, WorkflowActor};
@@ -80,6 +81,7 @@ type BeginRun = dyn Fn(Steps, &AnyValue) -> Result<LocalTask<Result<HistoryEvent
 pub struct WorkflowCode {
     pub(super) settings: WorkflowSettings,
     pub(super) begin: Box<BeginRun>,
+    pub(super) admission: Arc<StartAdmission>,
     /// Converts a saved input to the input type of this program, and returns it as JSON.
     pub(super) input_as_json: fn(&System, &AnyValue, &str) -> Option<String>,
 }
@@ -106,8 +108,8 @@ impl<I: Storable, O: Storable, E: Storable> Workflow<I, O, E> {
         self
     }
 
-    /// Sets the time for which the outcome and the history of a workflow stay after its end. Its id
-    /// is free again afterwards. The default is 30 days.
+    /// Sets the time for which the outcome and the history of a workflow stay after its end. The
+    /// default is 30 days. Its id cannot be started again for another 30 days.
     ///
     /// # Panics
     /// If the time is shorter than a minute.
@@ -165,6 +167,7 @@ impl<I: Storable, O: Storable, E: Storable> Workflow<I, O, E> {
         WorkflowCode {
             settings: self.settings,
             begin: Box::new(begin),
+            admission: StartAdmission::new(),
             input_as_json: |system, input, name| {
                 encode(&read_input::<I>(system, input, name).ok()?)
                     .ok()?

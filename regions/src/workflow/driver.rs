@@ -19,33 +19,22 @@ use futures_util::FutureExt as _;
 use quorate::System;
 use quorate::host::without_requests;
 
-use super::history::{Entry, HistoryEvent, RefusedStep, Stage, StepKind};
-use super::replay::{ALL_STEPS_MAX, Replay, StepWork};
+use super::history::{Entry, HistoryEvent, start_of};
+use super::plan::{FunctionState, WritePlan};
+use super::replay::{ALL_STEPS_MAX, Replay};
+use super::rules::ReplayRules;
 use super::step::{LocalTask, Run};
 use super::{Steps, WorkflowCode};
 use crate::mutations::Mutation;
 
 /// The most polls of one run. Only a future that keeps waking itself needs more.
 const POLLS_MAX: usize = 100 * ALL_STEPS_MAX;
-/// The most open steps that a summary names.
-const OPEN_STEPS_MAX: usize = 8;
+/// The longest history for which the function runs twice before new work is saved. The cost of the
+/// second run grows with the history. Tests always get it.
+const CHECKED_ENTRIES_MAX: usize = 64;
 const NO_STEP: &str = "its function awaits something that is no step";
 const NO_TOKIO: &str = "its function uses a timer, a socket, a file or a task of tokio, or a \
     subscription such as `outcome()`; use `w.sleep`, an effect or a signal";
-
-/// Everything that must be saved after an event, apart from the new entries of the history.
-pub(super) struct WritePlan {
-    /// The calls, messages and effects to save, with the names of their steps.
-    pub(super) work: Vec<(String, StepWork)>,
-    pub(super) stage: Stage,
-    pub(super) is_committed: bool,
-    pub(super) open_steps: Vec<String>,
-    /// The time at which the actor must wake: when the first sleep or wait ends, or now if further
-    /// compensations are left to run.
-    pub(super) due: Option<u64>,
-    /// The oldest call without a reply, and the time of its beginning.
-    pub(super) oldest_call: Option<(String, u64)>,
-}
 
 /// The facts about a workflow that a run needs beside its history.
 pub(super) struct RunInput<'a> {
@@ -53,10 +42,7 @@ pub(super) struct RunInput<'a> {
     pub(super) system: &'a System,
     pub(super) id: &'a str,
     pub(super) place: Option<&'a str>,
-    pub(super) now: u64,
-    pub(super) refused: &'a [RefusedStep],
-    /// Whether to try the refused steps again.
-    pub(super) repeats: bool,
+    pub(super) rules: ReplayRules<'a>,
 }
 
 /// The futures of one run.
@@ -81,17 +67,39 @@ impl Wake for Woken {
 /// Replays `history`, and appends the new entries to it. After an error, the caller must discard
 /// those new entries.
 pub(super) fn plan(input: &RunInput<'_>, history: &mut Vec<Entry>) -> Result<WritePlan, String> {
+    let plan = run(input, input.rules, history)?;
+    let entries = history.len();
+    if input.rules.is_upgraded
+        && !plan.work.is_empty()
+        && (entries <= CHECKED_ENTRIES_MAX || cfg!(feature = "test-util"))
+        && !Mutation::RunsOnlyOnce.is_planted()
+    {
+        let again = run(input, input.rules.for_second_run(), history);
+        history.truncate(entries);
+        again.map_err(|why| {
+            format!("two runs of its function differ, so it needs `w.value`, `w.now` or a `BTreeMap`: {why}")
+        })?;
+    }
+    Ok(plan)
+}
+
+fn run(
+    input: &RunInput<'_>,
+    rules: ReplayRules<'_>,
+    history: &mut Vec<Entry>,
+) -> Result<WritePlan, String> {
     let run = Rc::new(Run {
         system: input.system.clone(),
         workflow: input.code.settings.name,
         signals: input.code.settings.signal_names(),
         id: input.id.to_owned(),
         place: input.place.map(str::to_owned),
-        replay: RefCell::new(Replay::new(take(history), input.refused, input.now)),
+        replay: RefCell::new(Replay::new(take(history), rules)),
         tasks: RefCell::default(),
     });
     let mut futures = Futures::default();
     let end = isolated(|| futures.drive(&run, input.code));
+    let function = futures.function_state();
     // Take the tasks out of `run`. They hold an `Rc` of the run, and this cycle would otherwise
     // never be freed.
     let tasks = take(&mut *run.tasks.borrow_mut());
@@ -104,7 +112,7 @@ pub(super) fn plan(input: &RunInput<'_>, history: &mut Vec<Entry>) -> Result<Wri
     });
     let mut replay = run.replay.take();
     let plan = (end.and_then(|end| dropped.map(|()| end)))
-        .and_then(|end| conclude(&mut replay, end, input.repeats));
+        .and_then(|end| WritePlan::of(&mut replay, (end, function), rules));
     *history = replay.history;
     plan
 }
@@ -136,7 +144,7 @@ fn isolated<T>(code: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     }
 }
 
-fn words_for(panic: &(dyn Any + Send)) -> String {
+pub(super) fn words_for(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     match text.or_else(|| panic.downcast_ref::<&str>().copied()) {
         Some(text) if text == NO_TOKIO || text.starts_with("A Tokio 1.x context") => {
@@ -147,6 +155,14 @@ fn words_for(panic: &(dyn Any + Send)) -> String {
 }
 
 impl Futures {
+    fn function_state(&self) -> FunctionState {
+        match self.end {
+            None => FunctionState::Running,
+            Some(HistoryEvent::Done { .. }) => FunctionState::Succeeded,
+            Some(_) => FunctionState::Undoing,
+        }
+    }
+
     /// Polls the function and the compensations until they can make no more progress. Returns the
     /// last event of the history if the workflow has ended.
     fn drive(
@@ -154,10 +170,8 @@ impl Futures {
         run: &Rc<Run>,
         code: &WorkflowCode,
     ) -> Result<Option<HistoryEvent>, String> {
-        let input = match run.replay.borrow().history.first().map(|it| &it.event) {
-            Some(HistoryEvent::Started { input }) => input.clone(),
-            _ => return Err("its history has no start".to_owned()),
-        };
+        let input = start_of(&run.replay.borrow().history).map(|it| it.0.clone());
+        let input = input.ok_or("its history has no start")?;
         self.function = Some((code.begin)(Steps(Rc::clone(run)), &input)?);
         let (woken, mut probed) = (Arc::new(Woken::default()), None);
         let waker = Waker::from(Arc::clone(&woken));
@@ -172,7 +186,7 @@ impl Futures {
                 match next_compensation(run).filter(|_| !is_done) {
                     Some(_) if run.replay.borrow_mut().pause() => return Ok(None),
                     Some(undo) => self.compensations.push(undo),
-                    None => return Ok(self.end.take()),
+                    None => return Ok(self.end.clone()),
                 }
             } else if !self.advance(run, &mut probed)? {
                 return Ok(None);
@@ -183,7 +197,7 @@ impl Futures {
     }
 
     fn poll(&mut self, run: &Run, task: &mut task::Context<'_>) -> Result<(), String> {
-        run.replay.borrow_mut().is_compensating = false;
+        run.replay.borrow_mut().undoing = None;
         let polled = self.function.as_mut().map(|it| it.as_mut().poll(task));
         if let Some(Poll::Ready(end)) = polled {
             let mut replay = run.replay.borrow_mut();
@@ -193,12 +207,17 @@ impl Futures {
                 Ok(HistoryEvent::Done { .. }) | Err(_) if replay.cancel.is_some() => {
                     HistoryEvent::Cancelled
                 }
+                Ok(HistoryEvent::Failed { .. })
+                    if replay.cancel.is_some()
+                        && (0..replay.steps.len()).any(|it| replay.is_recalled_child(it)) =>
+                {
+                    HistoryEvent::Cancelled
+                }
                 end => end?,
             };
             replay.is_committed |= matches!(end, HistoryEvent::Done { .. });
             (self.function, self.end) = (None, Some(end));
         }
-        run.replay.borrow_mut().is_compensating = true;
         self.compensations
             .append(&mut run.tasks.borrow_mut().dropped);
         self.compensations
@@ -217,17 +236,21 @@ impl Futures {
             (self.function, self.end) = (None, Some(HistoryEvent::Cancelled));
             return Ok(true);
         }
-        let woken = if let Some((_, index)) = next {
-            (replay.ready, *probed) = (Some(index), None);
-            replay.release(index)
-        } else if let Some((index, answer)) = replay.first_due() {
+        if next.is_some_and(|(_, it)| replay.awaits_cancel && replay.is_recalled_child(it)) {
+            return Ok(false);
+        }
+        let rival = next.map(|(end, _)| end);
+        let woken = if let Some((index, answer)) = replay.first_due(rival) {
             // The first time that a step is due, only wake it. End it the second time, which comes
             // only if the function has polled it again. The function may keep a wait that it no
             // longer polls, and such a wait must not consume a signal.
             if probed.replace(index) == Some(index) {
-                replay.end(index, answer);
+                replay.end_before(index, answer, rival);
                 return Ok(true);
             }
+            replay.release(index)
+        } else if let Some((_, index)) = next {
+            (replay.ready, *probed) = (Some(index), None);
             replay.release(index)
         } else if replay.steps.iter().any(|it| it.waker.is_some()) {
             return Ok(false);
@@ -246,59 +269,4 @@ fn next_compensation(run: &Run) -> Option<LocalTask> {
         return Some(undo.remove(0));
     }
     undo.pop()
-}
-
-/// Checks that the run has reached every step in the history, and builds the plan for the write.
-fn conclude(
-    replay: &mut Replay,
-    end: Option<HistoryEvent>,
-    repeats: bool,
-) -> Result<WritePlan, String> {
-    if let Some(step) = replay
-        .unreached()
-        .filter(|_| !Mutation::MissesLostSteps.is_planted())
-    {
-        return Err(format!(
-            "its function no longer reaches the step {step:?}; guard the change with `w.changed`"
-        ));
-    }
-    let mut work = take(&mut replay.work);
-    if repeats {
-        let steps = (0..).zip(&mut replay.steps);
-        work.extend(steps.filter_map(|(index, step)| Some((index, step.refused.take()?))));
-    }
-    let open = replay
-        .steps
-        .iter()
-        .filter(|it| it.end.is_none() && end.is_none());
-    let open = open.filter(|it| it.waker.is_some() || it.kind.until().is_none());
-    let mut calls = open
-        .clone()
-        .filter(|it| matches!(it.kind, StepKind::Call { .. }));
-    let plan = WritePlan {
-        work: (work
-            .into_iter()
-            .map(|(index, work)| (replay.steps[index].name.clone(), work)))
-        .collect(),
-        stage: match end {
-            Some(HistoryEvent::Done { .. }) => Stage::Done,
-            Some(HistoryEvent::Failed { .. }) => Stage::Failed,
-            Some(_) => Stage::Cancelled,
-            None if replay.is_paused => Stage::Running,
-            None if open.clone().all(|it| it.kind.until().is_some()) => Stage::Waiting,
-            None => Stage::Running,
-        },
-        is_committed: replay.is_committed,
-        open_steps: (open.clone().take(OPEN_STEPS_MAX).map(|it| it.name.clone())).collect(),
-        due: open
-            .filter_map(|it| it.kind.until())
-            .filter(|it| *it < u64::MAX)
-            .chain(replay.is_paused.then_some(replay.now))
-            .min(),
-        oldest_call: calls.next().map(|it| (it.name.clone(), it.began_at)),
-    };
-    if let Some(end) = end {
-        replay.add(end);
-    }
-    Ok(plan)
 }

@@ -4,13 +4,15 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use futures_util::future::BoxFuture;
-use quorate::host::{AnyValue, read_any};
+use quorate::durable::StoredState;
+use quorate::host::{AnyValue, EncodedMessage, read_any};
 use quorate::message::Storable;
 use quorate::sending::Method;
 use quorate::streams::{Position, SubscriptionError};
 use quorate::{ActorRef, HandlerError, Request};
 
 use super::history::{HistoryEvent, encode};
+use super::work::ChildWork;
 use super::{HistoryEntry, Signal, Workflow, WorkflowActor, WorkflowStatus};
 use crate::sharding::KeyedActors;
 
@@ -32,6 +34,7 @@ pub struct WorkflowRef<I, O, E> {
 }
 
 /// The end of a workflow.
+#[quorate::message]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WorkflowOutcome<O, E> {
@@ -75,10 +78,12 @@ impl<I: Storable, O: Storable, E: Storable> Workflows<I, O, E> {
 
 impl<I: Storable, O: Storable, E: Storable> WorkflowRef<I, O, E> {
     /// Starts the workflow, and replies as soon as the start is saved. The reply is false if the
-    /// workflow was started before, so this request is safe to repeat.
+    /// workflow was started before, also if it has been deleted within the last 30 days. So this
+    /// request is safe to repeat.
     ///
     /// The reply has the status 409 if the workflow was started before with a different input, and
-    /// 413 for an input of more than 64 KiB.
+    /// 413 for an input of more than 64 KiB. It has the status 503 if the workflows that have begun
+    /// are so many that their calls wait.
     #[allow(
         clippy::needless_pass_by_value,
         reason = "an input is passed like an argument"
@@ -91,7 +96,8 @@ impl<I: Storable, O: Storable, E: Storable> WorkflowRef<I, O, E> {
     }
 
     /// Saves a signal for a [wait](super::Steps::wait) of the workflow. The reply is false if the
-    /// workflow has ended. Add [`once`](Request::once) if a repeated signal must not count twice.
+    /// function can no longer take it. Add [`once`](Request::once) if a repeated signal must not
+    /// count twice.
     #[allow(
         clippy::needless_pass_by_value,
         reason = "a value is passed like an argument"
@@ -106,7 +112,12 @@ impl<I: Storable, O: Storable, E: Storable> WorkflowRef<I, O, E> {
     }
 
     /// Cancels the workflow: its function is dropped, and its compensations run. The reply is false
-    /// if the workflow has ended, or has [committed](super::Steps::commit).
+    /// if the workflow has ended, has [committed](super::Steps::commit), or
+    /// [refuses](super::Steps::refuse_cancel).
+    ///
+    /// The reply has the status 409, and names the step, if a step that cannot be undone has
+    /// succeeded after one that can. While such a step is under way, the reply waits for its
+    /// answer. The request stays saved then, even if the call times out.
     pub fn cancel(
         &self,
     ) -> Request<'_, impl Method<Actor = WorkflowActor, Reply = Reply<bool>> + use<I, O, E>> {
@@ -149,6 +160,17 @@ impl<I: Storable, O: Storable, E: Storable> WorkflowRef<I, O, E> {
             HistoryEvent::Done { output } => WorkflowOutcome::Done(self.read(&output, "output")?),
             HistoryEvent::Failed { error } => WorkflowOutcome::Failed(self.read(&error, "error")?),
             _ => WorkflowOutcome::Cancelled,
+        })
+    }
+
+    /// Returns the requests by which a parent starts and cancels this workflow.
+    pub(super) fn as_child(&self, input: &I) -> Result<ChildWork, String> {
+        let encoded = encode(input).map_err(|why| format!("its input {why}"))?;
+        let stored = StoredState::try_of(input).map_err(|it| it.to_string())?;
+        Ok(ChildWork {
+            start: EncodedMessage::of(self.actor.start_child(encoded)),
+            cancel: Some(EncodedMessage::of(self.actor.cancel_child())),
+            input: (I::STORED_SCHEMA, stored),
         })
     }
 

@@ -1,9 +1,9 @@
-//! The data that a workflow saves: an [`Entry`] for each event, and a [`Summary`] as its state.
+//! The history of a workflow: an [`Entry`] for each event.
 //!
 //! Saved values of these types must stay readable for ever, so the types may change only by the
 //! rules for users' saved types. Times are milliseconds since 1970, by the clock of the regions.
 
-use quorate::host::{AnyValue, SavedTrace};
+use quorate::host::{AnyValue, SavedArguments};
 use quorate::message;
 
 /// The largest encoded size of an input, an output, a signal or a saved value.
@@ -22,15 +22,20 @@ pub struct Entry {
 pub enum HistoryEvent {
     Started {
         input: AnyValue,
+        parent: Option<Box<Parent>>,
     },
     Began {
         step: String,
         kind: StepKind,
         undo: Option<SavedUndo>,
+        /// `None` for a step that began before its cluster had format 7.
+        facts: Option<Box<StepFacts>>,
     },
     Ended {
         step: String,
         answer: StepAnswer,
+        /// The index of an earlier entry, if this sleep or wait counts as ended before it (Y3).
+        before: Option<u64>,
     },
     Signalled {
         signal: String,
@@ -47,11 +52,77 @@ pub enum HistoryEvent {
         error: AnyValue,
     },
     Cancelled,
+    /// An operator has cancelled the workflow after its commit.
+    CancelForced,
+    /// Something other than its beginning or its end has happened to a step.
+    Noted {
+        step: String,
+        note: StepNote,
+    },
+}
+
+#[message]
+#[derive(Clone, Debug)]
+pub enum StepNote {
+    /// The step has succeeded, and so a cancellation that waited for it is refused.
+    RefusesCancel,
+    /// The workflow has asked to end this effect or child early.
+    Recalled,
+    /// The effect has ended early, and has not happened.
+    Withdrawn,
+    /// An operator has voided the step's answer.
+    Resumed,
+    /// A step that was withdrawn or resumed is under way again.
+    Repeated,
+    /// An operator has accepted these arguments as well as the saved ones.
+    Accepted(SavedArguments),
+    /// The step is repeated with other arguments, and has this compensation now.
+    NewUndo(SavedUndo),
+    /// The function need not reach the step any more.
+    Left,
+    /// An operator has skipped the step's compensation.
+    UndoSkipped,
+}
+
+/// Identifies a step by the start time of its workflow and by the step's name. The start time
+/// distinguishes the workflow from earlier workflows with the same id.
+pub(super) type StepId = (u64, String);
+
+/// The step of another workflow that awaits the outcome of this one.
+#[message]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Parent {
+    /// The name of its kind with its place, but without the cluster, which a restore may change.
+    pub(super) name: String,
+    pub(super) id: String,
+    pub(super) step: StepId,
+}
+
+#[message]
+#[derive(Clone, Debug)]
+pub struct StepFacts {
+    pub(super) arguments: Option<SavedArguments>,
+    pub(super) undo: UndoPlan,
+    /// The step whose compensation this step belongs to.
+    pub(super) undoes: Option<String>,
+}
+
+/// The compensation that a step has.
+#[message]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum UndoPlan {
+    #[default]
+    Missing,
+    NotNeeded,
+    /// One call or effect, by `undo`.
+    Single,
+    /// A closure, by `undo_with`.
+    Closure,
 }
 
 /// The compensation that `undo` gave a step at its beginning: its target and its arguments (Y8).
 #[message]
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SavedUndo {
     pub(super) target: String,
     pub(super) shape: u64,
@@ -83,93 +154,26 @@ pub enum StepKind {
     },
     Value,
     Change,
+    Child {
+        target: String,
+    },
+    Read,
 }
 
 #[message]
 #[derive(Clone, Debug)]
 pub enum StepAnswer {
-    /// The end of a send or a sleep, or the timeout of a wait.
+    /// The end of a send or a sleep, the timeout of a wait, or the cancellation of a child.
     Nothing,
     Value(AnyValue),
-    /// The `Err` of a call or of an effect.
+    /// The `Err` of a call, of an effect or of a child.
     Error(AnyValue),
     /// The index of a signal in the history.
     Signal(u64),
-    /// The function has dropped a call that its receiver has refused.
+    /// The function has dropped a step that has changed nothing, and is not under way.
     Abandoned,
-}
-
-/// The saved state of a workflow, which operators read without starting its actor.
-#[message]
-#[derive(Default)]
-pub struct Summary {
-    pub(crate) stage: Stage,
-    pub(crate) started_at: u64,
-    /// The number of entries in the history.
-    pub(super) entries: u64,
-    /// The names of the first steps that the workflow waits for.
-    pub(crate) open_steps: Vec<String>,
-    /// The reason why the workflow has stalled, and the time.
-    pub(crate) stall: Option<(String, u64)>,
-    /// Whether a request to cancel is saved.
-    pub(crate) is_cancelled: bool,
-    /// Whether the function has committed or succeeded, so that a cancellation is refused.
-    pub(super) is_committed: bool,
-    pub(super) refused: Vec<RefusedStep>,
-    /// The name of the only reminder.
-    pub(super) reminder: String,
-    pub(super) trace: Option<SavedTrace>,
-}
-
-/// An open step that has changed nothing so far, and must be made again.
-#[message]
-pub struct RefusedStep {
-    pub(super) step: String,
-    pub(super) why: String,
-    /// Whether it is under way again.
-    pub(super) is_repeated: bool,
-}
-
-/// How far a workflow has come.
-#[message]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Stage {
-    /// A call or an effect is under way.
-    #[default]
-    Running,
-    /// The workflow waits only for times and signals.
-    Waiting,
-    /// The workflow cannot go on until its cause is mended. It tries again each minute.
-    Stalled,
-    /// The function has returned `Ok`.
-    Done,
-    /// The function has returned `Err`, and all compensations have ended.
-    Failed,
-    /// The workflow was cancelled, and all compensations have ended.
-    Cancelled,
-}
-
-/// The present state of a workflow, as [`WorkflowRef::status`](super::WorkflowRef::status) returns
-/// it.
-#[message]
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct WorkflowStatus {
-    /// How far the workflow has come.
-    pub stage: Stage,
-    /// The names of up to eight steps that the workflow waits for.
-    pub open_steps: Vec<String>,
-    /// The reason why the workflow has stalled, if it has.
-    #[message(private)]
-    pub problem: Option<String>,
-}
-
-impl Stage {
-    /// Returns whether the workflow has an outcome.
-    pub fn has_ended(self) -> bool {
-        matches!(self, Self::Done | Self::Failed | Self::Cancelled)
-    }
+    /// The reply of a call whose turn has changed nothing.
+    Unchanged(AnyValue),
 }
 
 impl StepKind {
@@ -192,28 +196,75 @@ impl StepKind {
             Self::Sleep { .. } => ("sleep", ""),
             Self::Value => ("value", ""),
             Self::Change => ("change", ""),
+            Self::Child { target } => ("child", target),
+            Self::Read => ("read", ""),
+        }
+    }
+
+    /// Returns whether the step may change something outside of the workflow.
+    pub(super) fn acts(&self) -> bool {
+        matches!(self, Self::Send { .. }) || self.awaits_work()
+    }
+
+    /// Returns whether the step's answer tells what it has changed outside of the workflow.
+    pub(super) fn awaits_work(&self) -> bool {
+        matches!(
+            self,
+            Self::Call { .. } | Self::Effect { .. } | Self::Child { .. }
+        )
+    }
+
+    /// Returns whether the workflow simply forgets such a step if the function drops it.
+    pub(super) fn may_be_forgotten(&self) -> bool {
+        matches!(self, Self::Wait { .. } | Self::Sleep { .. } | Self::Read)
+    }
+
+    /// Returns whether this is a compensation that is repeated after an error.
+    pub(super) fn must_succeed(&self) -> bool {
+        match self {
+            Self::Call { must_succeed, .. } | Self::Effect { must_succeed, .. } => *must_succeed,
+            _ => false,
         }
     }
 }
 
 impl HistoryEvent {
-    /// Returns the size in bytes of the user's value in this event.
+    /// Returns the size in bytes of the user's values in this event.
     pub(super) fn size(&self) -> usize {
         match self {
-            Self::Started { input: value }
+            Self::Started { input: value, .. }
             | Self::Signalled { value, .. }
             | Self::Done { output: value }
             | Self::Failed { error: value }
             | Self::Ended {
-                answer: StepAnswer::Value(value) | StepAnswer::Error(value),
+                answer:
+                    StepAnswer::Value(value) | StepAnswer::Error(value) | StepAnswer::Unchanged(value),
                 ..
             } => value.size(),
-            Self::Began {
-                undo: Some(undo), ..
+            Self::Began { undo, facts, .. } => {
+                let arguments = facts.as_ref().and_then(|it| it.arguments.as_ref());
+                undo.as_ref().map_or(0, |it| it.bytes.len())
+                    + arguments.map_or(0, SavedArguments::size)
+            }
+            Self::Noted {
+                note: StepNote::Accepted(arguments),
+                ..
+            } => arguments.size(),
+            Self::Noted {
+                note: StepNote::NewUndo(undo),
+                ..
             } => undo.bytes.len(),
             _ => 0,
         }
     }
+}
+
+/// Returns the input and the parent of a workflow. Signals may precede its start.
+pub(super) fn start_of(history: &[Entry]) -> Option<(&AnyValue, Option<&Parent>)> {
+    history.iter().find_map(|it| match &it.event {
+        HistoryEvent::Started { input, parent } => Some((input, parent.as_deref())),
+        _ => None,
+    })
 }
 
 /// Encodes a value of the user. The error is a phrase such as "cannot be encoded", to which the

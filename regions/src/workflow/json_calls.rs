@@ -77,7 +77,7 @@ impl WorkflowMethod {
         let (name, (arguments, value)) = (signal.declaration().0, signal.argument()?);
         Some(Self {
             name: format!("signal/{name}"),
-            comment: "Saves a signal for the workflow. Returns false if the workflow has ended.",
+            comment: "Saves a signal for the workflow. Returns false if the workflow can no longer take it.",
             arguments,
             reply: bool::SCHEMA,
             action: Action::Signal(name, value),

@@ -11,16 +11,20 @@
 //!     new ------^            +--> dropped
 //! ```
 //! A *new* step is one that the history lacks. The function may also drop an awaited step, such as
-//! the loser of a `select!`. A dropped sleep or wait is forgotten. Any other dropped step is
+//! the loser of a `select!`. A dropped sleep, wait or read is forgotten. Any other dropped step is
 //! awaited again by a separate task, which then runs the step's compensation.
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap};
 use std::task::Waker;
 
-use quorate::durable::StoredState;
-use quorate::host::{AnyValue, EncodedMessage, UnsavedEffect};
+use quorate::host::{AnyValue, SavedArguments};
 
-use super::history::{Entry, HistoryEvent, RefusedStep, SavedUndo, StepAnswer, StepKind};
+use super::history::{Entry, HistoryEvent, SavedUndo, StepAnswer, StepFacts, StepKind, StepNote};
+use super::known_step::{EndPlace, KnownStep, take_note};
+use super::rules::{Accepts, ReplayRules, StepOptions};
+use super::summary::RefusedStep;
+use super::upgrade;
+use super::work::StepWork;
 use crate::mutations::Mutation;
 
 /// The most steps of a function. The number is limited because each event replays all steps.
@@ -31,82 +35,73 @@ pub(super) const ALL_STEPS_MAX: usize = 3 * STEPS_MAX;
 pub(super) const HISTORY_BYTES_MAX: usize = 8 << 20;
 const NAME_BYTES_MAX: usize = 200;
 
-/// The work that a write must save for a step that begins.
-pub(super) enum StepWork {
-    Call(EncodedMessage),
-    Send(EncodedMessage),
-    Effect(Box<UnsavedEffect>),
-    /// The step ends at once, with this value.
-    Value(AnyValue),
-    /// The step has no work, or is saved already.
-    Nothing,
-}
-
-impl StepWork {
-    pub(super) fn arguments_mut(&mut self) -> Option<&mut StoredState> {
-        match self {
-            Self::Call(message) | Self::Send(message) => message.arguments_mut(),
-            Self::Effect(effect) => effect.input_mut(),
-            Self::Value(_) | Self::Nothing => None,
-        }
-    }
-}
-
-pub(super) struct KnownStep {
-    pub(super) name: String,
-    pub(super) kind: StepKind,
-    pub(super) began_at: u64,
-    /// The index in the history of the step's `Began` event. `end` is the index of its `Ended`
-    /// event.
-    beginning: usize,
-    pub(super) end: Option<usize>,
-    is_reached: bool,
-    /// Set while the step is awaited.
-    pub(super) waker: Option<Waker>,
-    /// `Some` if the step was refused and has not been tried again yet. It contains `Nothing` until
-    /// this run reaches the step, and then the work with which to try again.
-    pub(super) refused: Option<StepWork>,
-}
-
 #[derive(Default)]
+#[allow(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(super) struct Replay {
     pub(super) now: u64,
+    pub(super) is_upgraded: bool,
+    pub(super) accepts: Accepts,
+    pub(super) awaits_cancel: bool,
     pub(super) history: Vec<Entry>,
+    /// The indexes of the entries that have come from outside, and that no saved run has seen.
+    unreplayed: std::ops::Range<usize>,
     bytes: usize,
     pub(super) steps: Vec<KnownStep>,
-    by_name: HashMap<String, usize>,
+    /// The number of steps that the history had before this run.
+    pub(super) saved_steps: usize,
+    pub(super) by_name: HashMap<String, usize>,
     /// For each signal name, the indexes in the history of the signals that no step has taken yet.
-    signals: HashMap<String, VecDeque<usize>>,
+    pub(super) signals: HashMap<String, BTreeSet<usize>>,
+    /// For each name of a guard, how often this run has met it.
+    guards: HashMap<String, usize>,
     /// The index in the history of the request to cancel the workflow.
     pub(super) cancel: Option<usize>,
+    pub(super) is_cancel_forced: bool,
     pub(super) is_committed: bool,
-    /// The awaited steps that have ended, each as the index of its end in `history` and its own
-    /// index in `steps`.
-    ended: BTreeSet<(usize, usize)>,
+    /// The steps before this index have lost their compensations by a commit.
+    pub(super) committed_steps: usize,
+    pub(super) refuses_cancel: bool,
+    /// The awaited steps that have ended, with their indexes in `steps`.
+    ended: BTreeSet<(EndPlace, usize)>,
     /// The only step that is ready in this poll.
     pub(super) ready: Option<usize>,
     /// The work of the steps that have begun in this run, with their indexes.
     pub(super) work: Vec<(usize, StepWork)>,
-    /// Whether the code that is polled is a compensation.
-    pub(super) is_compensating: bool,
+    /// The step whose compensation is being polled.
+    pub(super) undoing: Option<usize>,
     /// Whether the run has left further compensations to the next write.
     pub(super) is_paused: bool,
 }
 
 impl Replay {
-    pub(super) fn new(history: Vec<Entry>, refused: &[RefusedStep], now: u64) -> Self {
+    pub(super) fn new(history: Vec<Entry>, rules: ReplayRules<'_>) -> Self {
+        let unreplayed = if rules.is_upgraded {
+            rules.unreplayed
+        } else {
+            0
+        };
         let mut replay = Self {
-            now,
+            now: rules.now,
+            is_upgraded: rules.is_upgraded,
+            accepts: rules.accepts,
+            awaits_cancel: rules.awaits_cancel,
+            unreplayed: history.len().saturating_sub(unreplayed)..history.len(),
             history,
             ..Self::default()
         };
         (0..replay.history.len()).for_each(|index| replay.take_in(index));
-        for RefusedStep { step, .. } in refused.iter().filter(|it| !it.is_repeated) {
+        replay.saved_steps = replay.steps.len();
+        for RefusedStep { step, .. } in rules.refused.iter().filter(|it| !it.is_repeated) {
             if let Some(index) = replay.by_name.get(step) {
-                replay.steps[*index].refused = Some(StepWork::Nothing);
+                replay.steps[*index].unsent = Some(StepWork::Nothing);
             }
         }
         replay
+    }
+
+    /// Refuses a kind of step that the previous release would misread.
+    pub(super) fn check_upgraded(&self) -> Result<(), String> {
+        (self.is_upgraded.then_some(())).ok_or_else(|| upgrade::NOT_YET.to_owned())
     }
 
     pub(super) fn is_saved(&self, name: &str) -> bool {
@@ -115,15 +110,54 @@ impl Replay {
 
     pub(super) fn saved_undo(&self, name: &str) -> Option<&SavedUndo> {
         let step = &self.steps[*self.by_name.get(name)?];
-        match &self.history[step.beginning].event {
+        match &self.history[step.undo_entry].event {
             HistoryEvent::Began { undo, .. } => undo.as_ref(),
+            HistoryEvent::Noted {
+                note: StepNote::NewUndo(undo),
+                ..
+            } => Some(undo),
             _ => None,
+        }
+    }
+
+    /// Returns the signals of a kind that a wait could take, each with its index in the history.
+    pub(super) fn signals_for(&self, step: &str, signal: &str) -> Vec<(usize, AnyValue)> {
+        let has_ended = (self.by_name.get(step)).is_some_and(|it| self.steps[*it].end.is_some());
+        let waiting = self.signals.get(signal).filter(|_| !has_ended);
+        let with_value = |index: &usize| match &self.history[*index].event {
+            HistoryEvent::Signalled { value, .. } => Some((*index, value.clone())),
+            _ => None,
+        };
+        waiting
+            .into_iter()
+            .flatten()
+            .filter_map(with_value)
+            .collect()
+    }
+
+    /// Returns the name of the step for the next guard with this name, and the index of the first
+    /// such guard if this is a later one (Y11).
+    pub(super) fn next_guard(&mut self, guard: &str) -> (String, Option<usize>) {
+        let first = format!("changed {guard}");
+        let count = self.guards.entry(guard.to_owned()).or_default();
+        *count += 1;
+        match *count {
+            1 => (first, None),
+            count => (
+                format!("{first} ({count})"),
+                self.by_name.get(&first).copied(),
+            ),
         }
     }
 
     /// Returns whether a step must not begin, because a cancellation is about to drop the function.
     pub(super) fn defers(&self, name: &str) -> bool {
-        self.cancel.is_some() && !self.is_compensating && !self.is_saved(name)
+        self.cancel.is_some() && self.undoing.is_none() && !self.is_saved(name)
+    }
+
+    pub(super) fn commit(&mut self) {
+        self.is_committed = !Mutation::CancelsAfterCommit.is_planted();
+        self.committed_steps = self.steps.iter().rposition(|it| it.is_reached).unwrap_or(0);
     }
 
     /// Finds a step in the history, or begins it. Returns its index, or the reason for a stall.
@@ -131,27 +165,35 @@ impl Replay {
         &mut self,
         name: &str,
         kind: StepKind,
-        work: StepWork,
-        undo: Option<SavedUndo>,
+        mut work: StepWork,
+        options: &mut StepOptions,
     ) -> Result<usize, String> {
-        let Some(&index) = self.by_name.get(name) else {
-            return self.begin(name, kind, work, undo);
-        };
-        let known = &mut self.steps[index];
-        if std::mem::replace(&mut known.is_reached, true) {
-            return Err(format!(
-                "two steps are named {name:?}; in a loop, add a number to the name"
-            ));
+        let saved = self.by_name.get(name).copied();
+        let index = match saved {
+            Some(index) => self
+                .check_same(index, &kind, &work, options)
+                .map(|()| index),
+            None => self.begin(name, kind, &work, options),
+        }?;
+        let is_early = self.steps.len() == self.saved_steps;
+        let step = &mut self.steps[index];
+        (step.is_reached, step.is_reached_early) = (true, is_early);
+        let may_differ = !(options.may_change.is_empty() && step.accepted.is_empty());
+        step.new_undo = options.saved_undo.take().filter(|_| may_differ);
+        if let StepWork::Child(child) = &mut work {
+            step.cancel = child.cancel.take();
         }
-        let ((was, old_target), (is, target)) = (known.kind.words(), kind.words());
-        if (was, old_target) != (is, target) {
-            let [old_target, target] = [old_target, target].map(without_confined_key);
-            return Err(format!(
-                "the step {name:?} was `{was} {old_target}`, and is now `{is} {target}`"
-            ));
-        }
-        if let Some(refused) = &mut known.refused {
-            *refused = work;
+        match work {
+            StepWork::Choice(signals) => step.choice = Some(signals),
+            work if step.unsent.is_some() => step.unsent = Some(work),
+            _ if saved.is_some() => {}
+            StepWork::Value(value) => self.end(index, StepAnswer::Value(value)),
+            StepWork::Send(_) => {
+                self.work.push((index, work));
+                self.end(index, StepAnswer::Nothing);
+            }
+            StepWork::Nothing => {}
+            work => self.work.push((index, work)),
         }
         Ok(index)
     }
@@ -163,75 +205,122 @@ impl Replay {
         }
         let step = &mut self.steps[index];
         step.waker = Some(waker.clone());
-        self.ended.extend(step.end.map(|end| (end, index)));
+        self.ended.extend(step.end.map(|(_, place)| (place, index)));
         false
     }
 
     /// Notes that a step is no longer awaited, and returns its waker.
     pub(super) fn release(&mut self, index: usize) -> Option<Waker> {
         let step = &mut self.steps[index];
-        if let Some(end) = step.end {
-            self.ended.remove(&(end, index));
+        if let Some((_, place)) = step.end {
+            self.ended.remove(&(place, index));
         }
         step.waker.take()
     }
 
-    /// Ends a step that the function has dropped, if the step was refused and so has changed
-    /// nothing.
-    pub(super) fn abandon_if_refused(&mut self, index: usize) {
-        if self.steps[index].refused.take().is_some() {
+    /// Notes that the function has dropped a step, and ends it if it is not under way (Y7). Returns
+    /// whether the workflow awaits its answer.
+    pub(super) fn note_dropped(&mut self, index: usize) -> bool {
+        let step = &mut self.steps[index];
+        step.is_dropped = true;
+        let may_be_recalled = matches!(step.kind, StepKind::Effect { .. } | StepKind::Child { .. });
+        let unsaved = self.work.iter().position(|it| it.0 == index);
+        let unsaved = unsaved.filter(|_| may_be_recalled && self.is_upgraded);
+        if step.unsent.take().is_some() || unsaved.map(|it| self.work.remove(it)).is_some() {
             self.end(index, StepAnswer::Abandoned);
         }
+        !self.steps[index].is_undo_skipped
     }
 
-    /// Among the awaited steps, finds the step that has ended first (Y3). Returns the index of its
-    /// end in `history`, and its own index in `steps`.
+    /// Among the awaited steps, finds the step that has ended first (Y3). Returns the index of the
+    /// entry at which its end counts, and its own index in `steps`.
     pub(super) fn first_ended(&self) -> Option<(usize, usize)> {
+        let mut ended = self.ended.iter().map(|((entry, _), step)| (*entry, *step));
         if Mutation::RacesByBeginning.is_planted() {
-            return self.ended.iter().min_by_key(|it| it.1).copied();
+            return ended.min_by_key(|it| it.1);
         }
-        self.ended.first().copied()
+        ended.next()
+    }
+
+    /// Returns whether a step is a child that was cancelled for a cancellation of this workflow.
+    /// The function must not act on that before the request is decided (Y9).
+    pub(super) fn is_recalled_child(&self, index: usize) -> bool {
+        let step = &self.steps[index];
+        step.is_recalled
+            && !step.is_dropped
+            && matches!(self.answer(index), Some(StepAnswer::Nothing))
     }
 
     /// Among the awaited sleeps and waits that can end now, finds the step whose deadline or signal
     /// came first (Y6). Returns its index and its answer.
-    pub(super) fn first_due(&self) -> Option<(usize, StepAnswer)> {
-        let awaited = (0..).zip(&self.steps).filter(|(_, it)| it.waker.is_some());
+    ///
+    /// `rival` is the entry with the first end of another awaited step. That step wins, unless it
+    /// has ended later, and no saved run has seen its end (Y3).
+    pub(super) fn first_due(&self, rival: Option<usize>) -> Option<(usize, StepAnswer)> {
+        if rival.is_some_and(|it| {
+            !self.unreplayed.contains(&it) || Mutation::AnswersWinRaces.is_planted()
+        }) {
+            return None;
+        }
+        let awaited = (0..).zip(&self.steps);
+        let awaited = awaited.filter(|(_, it)| it.waker.is_some() && it.end.is_none());
         let due = awaited.filter_map(|(index, step)| {
             let until = step.kind.until()?;
-            let signal = match &step.kind {
-                StepKind::Wait { signal, .. } => self.signals.get(signal).and_then(VecDeque::front),
-                _ => None,
-            };
-            match signal.map(|it| (self.history[*it].at, *it)) {
-                Some((at, signal)) if at <= until => Some((at, Some(signal), index)),
-                _ => (until <= self.now).then_some((until, None, index)),
+            match self.first_signal(step).map(|it| (self.history[it].at, it)) {
+                Some((at, signal)) if at <= until => Some((at, signal, index)),
+                _ => (until <= self.now).then_some((until, usize::MAX, index)),
             }
         });
-        let (_, signal, index) = due.min_by_key(|it| (it.0, it.1.unwrap_or(usize::MAX), it.2))?;
-        Some((
-            index,
-            signal.map_or(StepAnswer::Nothing, |it| StepAnswer::Signal(it as u64)),
-        ))
+        let (time, signal, index) = due.min()?;
+        let answer = match signal {
+            usize::MAX => StepAnswer::Nothing,
+            signal => StepAnswer::Signal(signal as u64),
+        };
+        let is_first = rival.is_none_or(|it| (time, signal) < (self.history[it].at, it));
+        is_first.then_some((index, answer))
+    }
+
+    fn first_signal(&self, wait: &KnownStep) -> Option<usize> {
+        let StepKind::Wait { signal, .. } = &wait.kind else {
+            return None;
+        };
+        let waiting = self.signals.get(signal)?;
+        match (wait.choice.as_ref()).filter(|_| !Mutation::TakesEachSubject.is_planted()) {
+            Some(choice) => choice.iter().copied().find(|it| waiting.contains(it)),
+            None => waiting.first().copied(),
+        }
     }
 
     pub(super) fn end(&mut self, index: usize, answer: StepAnswer) {
+        self.end_before(index, answer, None);
+    }
+
+    /// Ends a step, and lets that end count as lying before an earlier entry.
+    pub(super) fn end_before(&mut self, index: usize, answer: StepAnswer, entry: Option<usize>) {
+        self.add(HistoryEvent::Ended {
+            step: self.steps[index].name.clone(),
+            answer,
+            before: entry.map(|it| it as u64),
+        });
+    }
+
+    pub(super) fn note(&mut self, index: usize, note: StepNote) {
         let step = self.steps[index].name.clone();
-        self.add(HistoryEvent::Ended { step, answer });
+        self.add(HistoryEvent::Noted { step, note });
     }
 
     pub(super) fn answer(&self, index: usize) -> Option<&StepAnswer> {
-        match &self.history[self.steps[index].end?].event {
+        match &self.history[self.steps[index].end?.0].event {
             HistoryEvent::Ended { answer, .. } => Some(answer),
             _ => None,
         }
     }
 
-    /// Returns the name of a saved step that this run has not reached. The steps of
+    /// Returns the index of the first saved step that this run must still reach. The steps of
     /// `Steps::changed` do not count, because a later version of the function may leave them out.
-    pub(super) fn unreached(&self) -> Option<&str> {
-        let is_missed = |it: &&KnownStep| !it.is_reached && !matches!(it.kind, StepKind::Change);
-        self.steps.iter().find(is_missed).map(|it| &*it.name)
+    pub(super) fn unreached(&self) -> Option<usize> {
+        (self.steps.iter())
+            .position(|it| !it.is_reached && !it.is_left && !matches!(it.kind, StepKind::Change))
     }
 
     /// Returns whether the next compensation must wait for the next write, because this write
@@ -254,96 +343,102 @@ impl Replay {
         &mut self,
         name: &str,
         kind: StepKind,
-        work: StepWork,
-        undo: Option<SavedUndo>,
+        work: &StepWork,
+        options: &mut StepOptions,
     ) -> Result<usize, String> {
-        let index = self.steps.len();
-        if index >= ALL_STEPS_MAX {
-            return Err(format!(
-                "it has {ALL_STEPS_MAX} steps with its compensations, which is the limit"
-            ));
-        }
-        if !self.is_compensating {
-            if index >= STEPS_MAX {
-                return Err(format!(
-                    "it has {STEPS_MAX} steps, which is the limit; cancel it, and give such work to an actor"
-                ));
+        self.check_limits(name)?;
+        let facts = self.is_upgraded.then(|| StepFacts {
+            arguments: work.arguments().and_then(SavedArguments::of),
+            undo: options.undo,
+            undoes: self.undoing.map(|it| self.steps[it].name.clone()),
+        });
+        self.add(HistoryEvent::Began {
+            step: name.to_owned(),
+            kind,
+            undo: options.saved_undo.take(),
+            facts: facts.map(Box::new),
+        });
+        Ok(self.steps.len() - 1)
+    }
+
+    fn check_limits(&self, name: &str) -> Result<(), String> {
+        let way_out = if self.is_committed || self.refuses_cancel {
+            "end it by `quorate workflows --cancel --force`"
+        } else {
+            "cancel it"
+        };
+        Err(match self.steps.len() {
+            ALL_STEPS_MAX.. => {
+                format!("it has {ALL_STEPS_MAX} steps with its compensations, which is the limit")
             }
-            if self.bytes >= HISTORY_BYTES_MAX {
-                return Err("its history has 8 MiB of values, which is the limit".to_owned());
+            _ if self.undoing.is_some() => return Ok(()),
+            STEPS_MAX.. => format!(
+                "it has {STEPS_MAX} steps, which is the limit; {way_out}, and give such work to an actor"
+            ),
+            _ if self.bytes >= HISTORY_BYTES_MAX => {
+                format!("its history has 8 MiB of values, which is the limit; {way_out}")
             }
-            if name.len() > NAME_BYTES_MAX {
-                return Err(format!(
-                    "the name of a step is longer than the limit of {NAME_BYTES_MAX} bytes"
-                ));
+            _ if name.len() > NAME_BYTES_MAX => {
+                format!("the name of a step is longer than the limit of {NAME_BYTES_MAX} bytes")
             }
-        }
-        let step = name.to_owned();
-        self.add(HistoryEvent::Began { step, kind, undo });
-        self.steps[index].is_reached = true;
-        match work {
-            StepWork::Value(value) => self.end(index, StepAnswer::Value(value)),
-            StepWork::Send(_) => {
-                self.work.push((index, work));
-                self.end(index, StepAnswer::Nothing);
-            }
-            StepWork::Call(_) | StepWork::Effect(_) => self.work.push((index, work)),
-            StepWork::Nothing => {}
-        }
-        Ok(index)
+            _ => return Ok(()),
+        })
     }
 
     fn take_in(&mut self, at: usize) {
         let entry = &self.history[at];
         self.bytes += entry.event.size();
         match &entry.event {
-            HistoryEvent::Began { step, kind, .. } => {
+            HistoryEvent::Began {
+                step,
+                kind,
+                undo,
+                facts,
+            } => {
+                let mut known = KnownStep::new(step, kind, (at, entry.at));
+                let undoes;
+                (known.undo, undoes) = match facts {
+                    Some(facts) => (Some(facts.undo), facts.undoes.as_deref()),
+                    None => upgrade::undo_facts(step, kind, undo.is_some()),
+                };
+                known.undoes = undoes.and_then(|it| self.by_name.get(it).copied());
                 self.by_name.insert(step.clone(), self.steps.len());
-                self.steps.push(KnownStep {
-                    name: step.clone(),
-                    kind: kind.clone(),
-                    began_at: entry.at,
-                    beginning: at,
-                    end: None,
-                    is_reached: false,
-                    waker: None,
-                    refused: None,
-                });
+                self.steps.push(known);
             }
-            HistoryEvent::Ended { step, answer } => {
+            HistoryEvent::Ended {
+                step,
+                answer,
+                before,
+            } => {
                 let Some(&index) = self.by_name.get(step) else {
                     return;
                 };
                 let step = &mut self.steps[index];
-                step.end = Some(at);
+                let place = before.map_or((at, usize::MAX), |it| (it as usize, at));
+                (step.end, step.unsent, step.is_reopened) = (Some((at, place)), None, false);
                 self.ended
-                    .extend(step.waker.is_some().then_some((at, index)));
-                if let (StepAnswer::Signal(_), StepKind::Wait { signal, .. }) = (answer, &step.kind)
+                    .extend(step.waker.is_some().then_some((place, index)));
+                if let (StepAnswer::Signal(taken), StepKind::Wait { signal, .. }) =
+                    (answer, &step.kind)
                     && let Some(waiting) = self.signals.get_mut(signal)
                     && !Mutation::WaitLeavesSignal.is_planted()
                 {
-                    waiting.pop_front();
+                    waiting.remove(&(*taken as usize));
                 }
             }
             HistoryEvent::Signalled { signal, .. } => {
-                self.signals
-                    .entry(signal.clone())
-                    .or_default()
-                    .push_back(at);
+                self.signals.entry(signal.clone()).or_default().insert(at);
             }
             HistoryEvent::CancelRequested => self.cancel = self.cancel.or(Some(at)),
+            HistoryEvent::CancelForced => {
+                (self.cancel, self.is_cancel_forced) = (self.cancel.or(Some(at)), true);
+            }
+            HistoryEvent::Noted { step, note } => {
+                if let Some(&index) = self.by_name.get(step) {
+                    take_note(&mut self.steps, index, (at, note));
+                }
+            }
             _ => {}
         }
-    }
-}
-
-/// Returns the target of a step. Leaves the key out if the target's data must stay in certain
-/// regions. The result goes into the reason for a stall, which all regions can see (J4).
-fn without_confined_key(target: &str) -> String {
-    match (target.split_once('['), target.rsplit_once(']')) {
-        (Some((name, _)), Some((_, method))) if quorate::host::hides_keys_of(name) => {
-            format!("{name}[…]{method}")
-        }
-        _ => target.to_owned(),
     }
 }

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use quorate::host::AnyValue;
 use quorate::message;
 
-use super::history::{Entry, HistoryEvent, StepAnswer};
+use super::history::{Entry, HistoryEvent, StepAnswer, StepNote};
 use crate::records::WallTime;
 
 /// One event in the [history](super::WorkflowRef::history) of a workflow.
@@ -19,21 +19,26 @@ pub struct HistoryEntry {
     pub event: String,
     /// The name of the step or of the signal; empty for an event of the whole workflow.
     pub step: String,
-    /// The receiver of a step, the JSON of a value, or the reason for a stall.
+    /// The receiver and the arguments of a step, the JSON of a value, or the reason for a stall.
     pub detail: String,
 }
 
 impl HistoryEntry {
     pub(super) fn of(entry: &Entry, history: &[Entry]) -> Self {
         let (event, step, detail) = match &entry.event {
-            HistoryEvent::Started { input } => ("started", "", json(input)),
-            HistoryEvent::Began { step, kind, .. } => {
+            HistoryEvent::Started { input, .. } => ("started", "", json(input)),
+            HistoryEvent::Began {
+                step, kind, facts, ..
+            } => {
                 let (word, target) = kind.words();
                 let length = kind.until().map(|it| span(it.saturating_sub(entry.at)));
-                let detail = format!("{target} {}", length.unwrap_or_default());
+                let arguments = facts
+                    .as_ref()
+                    .and_then(|it| it.arguments.as_ref()?.to_json());
+                let detail = format!("{target} {}", length.or(arguments).unwrap_or_default());
                 (word, &**step, detail.trim().to_owned())
             }
-            HistoryEvent::Ended { step, answer } => match answer {
+            HistoryEvent::Ended { step, answer, .. } => match answer {
                 StepAnswer::Nothing => ("ended", &**step, String::new()),
                 StepAnswer::Abandoned => ("abandoned", &**step, String::new()),
                 answer => {
@@ -43,6 +48,11 @@ impl HistoryEntry {
             },
             HistoryEvent::Signalled { signal, value } => ("signal", &**signal, json(value)),
             HistoryEvent::CancelRequested => ("cancel", "", String::new()),
+            HistoryEvent::CancelForced => ("cancel", "", "after the commit".to_owned()),
+            HistoryEvent::Noted { step, note } => {
+                let (word, detail) = note.words();
+                (word, &**step, detail.unwrap_or_default())
+            }
             HistoryEvent::Stalled { why } => ("stalled", "", why.clone()),
             HistoryEvent::Done { output } => ("done", "", json(output)),
             HistoryEvent::Failed { error } => ("failed", "", json(error)),
@@ -57,11 +67,28 @@ impl HistoryEntry {
     }
 }
 
+impl StepNote {
+    fn words(&self) -> (&'static str, Option<String>) {
+        let word = match self {
+            Self::Accepted(arguments) => return ("accepted", arguments.to_json()),
+            Self::RefusesCancel => "cancel refused",
+            Self::Recalled => "recalled",
+            Self::Withdrawn => "withdrawn",
+            Self::Resumed => "resumed",
+            Self::Repeated => "repeated",
+            Self::NewUndo(_) => "new undo",
+            Self::Left => "left",
+            Self::UndoSkipped => "undo skipped",
+        };
+        (word, None)
+    }
+}
+
 impl StepAnswer {
     /// Returns the value of this answer. The value of a signal is in an earlier entry of `history`.
     pub(super) fn value<'a>(&'a self, history: &'a [Entry]) -> Option<&'a AnyValue> {
         match self {
-            Self::Value(value) | Self::Error(value) => Some(value),
+            Self::Value(value) | Self::Error(value) | Self::Unchanged(value) => Some(value),
             Self::Signal(index) => match &history.get(*index as usize)?.event {
                 HistoryEvent::Signalled { value, .. } => Some(value),
                 _ => None,

@@ -8,13 +8,16 @@ use std::rc::Rc;
 use std::task::{self, Poll};
 
 use quorate::durable::{EffectRun, StoredState};
-use quorate::host::{Autosaved, EncodedMessage, Schema, UnsavedEffect, read_any};
+use quorate::host::{Autosaved, EncodedMessage, RustName, Schema, read_any};
 use quorate::message::Storable;
 use quorate::sending::Method;
 use quorate::{Request, System};
 
-use super::history::{SavedUndo, StepAnswer, StepKind};
-use super::replay::{KnownStep, Replay, StepWork};
+use super::history::{SavedUndo, StepAnswer, StepKind, UndoPlan};
+use super::known_step::KnownStep;
+use super::replay::Replay;
+use super::rules::StepOptions;
+use super::work::{StepStart, call, effect};
 use super::{Steps, WorkflowActor};
 use crate::mutations::Mutation;
 
@@ -48,15 +51,17 @@ pub(super) struct RunTasks {
 
 /// One step of a workflow, with the answer `T`. It begins when it is first awaited.
 ///
-/// A step that has begun cannot be aborted. If the function drops a call or an effect, such as the
-/// loser of a `select!`, the workflow still awaits the step's answer, and then runs its
-/// compensation.
+/// If the function drops a step that has begun, such as the loser of a `select!`, the workflow
+/// still awaits the step's answer, and then runs its compensation. A dropped effect that cannot
+/// have happened gets no further attempt, and a dropped child is cancelled.
 #[must_use = "a step begins when it is awaited"]
 pub struct Step<T: 'static> {
     progress: StepProgress,
     read: fn(&Run, usize) -> Result<T, String>,
     /// Returns whether a step with this error may have changed something.
     is_in_doubt: fn(&T) -> bool,
+    /// Whether a reply that is no `Err` always counts as a change, as that of an async method does.
+    always_changes: bool,
     undo: Option<Box<dyn FnOnce(Steps, T) -> LocalTask>>,
 }
 
@@ -67,14 +72,11 @@ struct StepProgress {
     /// The kind and the work of the step, until the step is first polled. An `Err` is the reason
     /// why the step cannot begin, which stalls the workflow.
     start: Option<StepStart>,
-    /// The compensation to save with the beginning of the step.
-    undo: Option<SavedUndo>,
+    options: StepOptions,
     /// The step's index in the replay, from when the step is reached until the function has taken
     /// its answer.
     open: Option<usize>,
 }
-
-pub(super) type StepStart = Result<(StepKind, StepWork), String>;
 
 /// Work that takes a step back: a request for an `#[autosaved]` actor, or an effect.
 #[diagnostic::on_unimplemented(
@@ -116,11 +118,12 @@ impl<T> Step<T> {
                 run: Rc::clone(run),
                 name,
                 start: Some(start),
-                undo: None,
+                options: StepOptions::default(),
                 open: None,
             },
             read,
             is_in_doubt: |_| false,
+            always_changes: false,
             undo: None,
         }
     }
@@ -130,20 +133,47 @@ impl<T> Step<T> {
         self
     }
 
+    pub(super) fn always_changes_if(mut self, always_changes: bool) -> Self {
+        self.always_changes = always_changes;
+        self
+    }
+
+    /// Lets an argument of this step differ from the saved one when the function runs again, as in
+    /// `.may_change("text")`. Otherwise such a difference stalls the workflow.
+    ///
+    /// Name a field of an argument as `"mail.text"`. The input of an effect or a child is the
+    /// argument `input`. The step is not made again for such a change.
+    pub fn may_change(mut self, argument: impl Into<String>) -> Self {
+        self.progress.options.may_change.push(argument.into());
+        self
+    }
+
+    /// Says that this step may stay although earlier steps are undone, as a mail may.
+    ///
+    /// Otherwise a call, an effect or a child that has changed something and has no compensation
+    /// refuses each cancellation that would undo an earlier step.
+    pub fn needs_no_undo(mut self) -> Self {
+        if self.undo.is_none() {
+            self.progress.options.undo = UndoPlan::NotNeeded;
+        }
+        self
+    }
+
     /// Sets the compensation of this step: a call or an effect, as in
     /// `.undo(wallet.refund(cents))`. It is the step `undo NAME`.
     ///
     /// The compensation runs if the function returns `Err`, is cancelled, or drops this step before
     /// its answer. It does not run if this step has certainly changed nothing. That is the case if
-    /// the reply of a call or the output of an effect is an `Err`, or if a
-    /// [`GaveUp`](quorate::durable::GaveUp) says that the effect has not happened.
+    /// the answer is an `Err`, if a [`GaveUp`](quorate::durable::GaveUp) says that the effect has
+    /// not happened, or if a method that is not async has changed, staged and sent nothing.
     ///
     /// The arguments of the compensation are saved with this step, so that a later version of the
     /// function undoes what was really done. A compensation must succeed. If it returns an `Err`,
     /// the workflow stalls and tries it again.
     ///
-    /// An answer that is a `bool` or an `Option`, even within an `Ok`, does not tell the workflow
-    /// whether the step has changed anything. So this does not compile:
+    /// An output that is a `bool` or an `Option`, even within an `Ok`, does not tell the workflow
+    /// whether an effect has changed anything. Such a reply of an async method stalls the workflow
+    /// before the call, and this does not compile:
     ///
     /// ```compile_fail,E0080
     /// use quorate::durable::Effect;
@@ -163,12 +193,15 @@ impl<T> Step<T> {
     {
         const {
             assert!(
-                !may_hide_refusal(T::STORED_SCHEMA),
+                !(is_of_effect(T::STORED_SCHEMA) && may_hide_refusal(T::STORED_SCHEMA)),
                 "`undo` would also take back a step that answers `false` or `None`; return a refusal as an `Err`, or decide in `undo_with`"
             );
         }
+        if may_hide_refusal(T::STORED_SCHEMA) {
+            self.check_tells_change();
+        }
         let (step, mut start) = (self.progress.name.clone(), compensation.into_work().0);
-        self.progress.undo = start.as_mut().ok().and_then(|(kind, work)| {
+        self.progress.options.saved_undo = start.as_mut().ok().and_then(|(kind, work)| {
             let StoredState { shape, bytes } = work.arguments_mut()?.clone();
             let target = kind.words().1.to_owned();
             Some(SavedUndo {
@@ -177,7 +210,7 @@ impl<T> Step<T> {
                 bytes,
             })
         });
-        self.undo_with(async move |w, _| {
+        let mut this = self.undo_with(async move |w, _| {
             if let Ok((kind, work)) = &mut start
                 && let Some(saved) = w.0.replay.borrow().saved_undo(&step)
                 && let Some(arguments) = work.arguments_mut()
@@ -186,12 +219,30 @@ impl<T> Step<T> {
                 (arguments.shape, arguments.bytes) = (saved.shape, saved.bytes.clone());
             }
             Step::new(&w.0, format!("undo {step}"), start, |_, _| Ok(())).await;
-        })
+        });
+        this.progress.options.undo = UndoPlan::Single;
+        this
+    }
+
+    /// Keeps the step from beginning unless its answer will say whether it has changed anything.
+    fn check_tells_change(&mut self) {
+        let Some(start @ Ok((StepKind::Call { .. }, _))) = &mut self.progress.start else {
+            return;
+        };
+        if self.always_changes {
+            let why = "its `undo` would also take back a `false` or a `None`, because its method is \
+                       async; return a refusal as an `Err`, or decide in `undo_with`";
+            *start = Err(why.to_owned());
+        } else if let Err(why) = self.progress.run.replay.borrow().check_upgraded() {
+            *start = Err(why);
+        }
     }
 
     /// Works like [`undo`](Self::undo), for a compensation that needs the answer of this step, or
     /// that has several steps of its own. The closure must handle the errors of those steps itself.
+    /// It also runs for a reply whose turn has changed nothing, unless that reply is an `Err`.
     pub fn undo_with(mut self, compensation: impl AsyncFnOnce(Steps, T) + 'static) -> Self {
+        self.progress.options.undo = UndoPlan::Closure;
         self.undo = Some(Box::new(|w, answer| Box::pin(compensation(w, answer))));
         self
     }
@@ -200,6 +251,9 @@ impl<T> Step<T> {
     /// task must not be polled before the step has ended.
     fn take_undo(&mut self, index: usize) -> Option<LocalTask> {
         let (name, run) = (&self.progress.name, Rc::clone(&self.progress.run));
+        if run.replay.borrow().steps[index].is_undo_skipped {
+            return None;
+        }
         let Some(undo) = self.undo.take() else {
             if run.replay.borrow().saved_undo(name).is_some() {
                 run.stall(format!(
@@ -209,9 +263,16 @@ impl<T> Step<T> {
             return None;
         };
         let (read, is_in_doubt) = (self.read, self.is_in_doubt);
-        Some(Box::pin(async move {
+        let is_closure = self.progress.options.undo == UndoPlan::Closure;
+        let mut task = Box::pin(async move {
+            let is_child = matches!(
+                run.replay.borrow().steps[index].kind,
+                StepKind::Child { .. }
+            );
             let is_error = match run.replay.borrow().answer(index) {
                 Some(StepAnswer::Abandoned) => return,
+                Some(StepAnswer::Unchanged(_)) if !is_closure => return,
+                Some(StepAnswer::Nothing) if is_child => return,
                 answer => matches!(answer, Some(StepAnswer::Error(_))),
             };
             match read(&run, index) {
@@ -219,7 +280,12 @@ impl<T> Step<T> {
                 Ok(_) => {}
                 Err(why) => run.stall(why),
             }
-        }))
+        });
+        let run = Rc::clone(&self.progress.run);
+        Some(Box::pin(poll_fn(move |context| {
+            run.replay.borrow_mut().undoing = Some(index);
+            task.as_mut().poll(context)
+        })))
     }
 }
 
@@ -238,7 +304,7 @@ impl StepProgress {
             let start =
                 start.map_err(|why| format!("the step {:?} cannot begin: {why}", self.name));
             match start
-                .and_then(|(kind, work)| replay.reach(&self.name, kind, work, self.undo.take()))
+                .and_then(|(kind, work)| replay.reach(&self.name, kind, work, &mut self.options))
             {
                 Ok(index) => self.open = Some(index),
                 Err(why) => self.run.stall(why),
@@ -249,20 +315,19 @@ impl StepProgress {
     }
 
     /// Hands a step that the function has dropped to a separate task, which awaits the step's
-    /// answer and then runs `undo` (Y7). A dropped sleep or wait needs no such task.
+    /// answer and then runs `undo` (Y7). A dropped sleep, wait or read needs no such task.
     fn hand_over(&self, index: usize, undo: Option<LocalTask>) {
         let mut replay = self.run.replay.borrow_mut();
         replay.release(index);
-        if replay.steps[index].kind.until().is_some() {
+        if replay.steps[index].kind.may_be_forgotten() || !replay.note_dropped(index) {
             return;
         }
-        replay.abandon_if_refused(index);
         let (run, name) = (Rc::clone(&self.run), String::new());
         let mut rest = Self {
             run,
             name,
             start: None,
-            undo: None,
+            options: StepOptions::default(),
             open: Some(index),
         };
         self.run
@@ -315,6 +380,16 @@ impl Run {
     }
 }
 
+/// Returns whether this is the answer of an effect: a `Result` whose error is a `GaveUp`.
+const fn is_of_effect(answer: &Schema) -> bool {
+    match answer {
+        Schema::Of(_, [_, Schema::Named(RustName::Plain(name), ..)]) => {
+            matches!(name.as_bytes(), b"GaveUp")
+        }
+        _ => false,
+    }
+}
+
 /// Returns whether an answer of this type could express a refusal without an `Err`, as `false` or
 /// `None` can.
 const fn may_hide_refusal(answer: &Schema) -> bool {
@@ -331,48 +406,6 @@ const fn may_hide_refusal(answer: &Schema) -> bool {
 /// Returns the name of a signal in the schema file.
 pub(super) fn signal_part(workflow: &str, signal: &str) -> String {
     format!("{workflow}.signal.{signal}")
-}
-
-pub(super) fn call(message: EncodedMessage, must_succeed: bool) -> StepStart {
-    let target = target_of(&message)?;
-    Ok((
-        StepKind::Call {
-            target,
-            must_succeed,
-        },
-        StepWork::Call(message),
-    ))
-}
-
-pub(super) fn send(message: EncodedMessage) -> StepStart {
-    let target = target_of(&message)?;
-    Ok((StepKind::Send { target }, StepWork::Send(message)))
-}
-
-pub(super) fn effect(effect: UnsavedEffect, must_succeed: bool) -> (StepKind, StepWork) {
-    let target = effect.kind().to_owned();
-    (
-        StepKind::Effect {
-            target,
-            must_succeed,
-        },
-        StepWork::Effect(Box::new(effect)),
-    )
-}
-
-/// Returns the name of an actor without its cluster, which a restore may change.
-pub(super) fn without_cluster(name: &str) -> &str {
-    name.split_once('/').map_or(name, |it| it.1)
-}
-
-/// Formats the receiver and the method of a message as the target of a step. Replays compare this
-/// text with the saved history, so its format must never change.
-fn target_of(message: &EncodedMessage) -> Result<String, String> {
-    let [name, key, method] = message.target()?;
-    Ok(match key {
-        "" => format!("{}.{method}", without_cluster(name)),
-        key => format!("{}[{key}].{method}", without_cluster(name)),
-    })
 }
 
 impl<T> Future for Step<T> {

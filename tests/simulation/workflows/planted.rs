@@ -1,9 +1,9 @@
-//! A deliberate fault for each rule on which saved histories depend.
+//! A deliberate fault for each rule that keeps the books.
 
 use quorate::host::ActorMutation;
 use quorate_protocol::mutations::Mutation;
 
-use super::{calls, stalls, steps, sweep};
+use super::{calls, deploys, flood, mending, signals, stalls, steps, sweep, undoing};
 use crate::planted::is_found;
 
 #[test]
@@ -95,5 +95,141 @@ fn finds_books_that_keep_a_dropped_step() {
         Mutation::KeepsDroppedSteps,
         sweep::orders,
         "the card of | the wallet | the seats",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_step_with_other_arguments() {
+    is_found(Mutation::IgnoresArguments, deploys::raised_fee, "no stall");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_value_that_differs_between_runs() {
+    is_found(Mutation::RunsOnlyOnce, deploys::drawn_value, "no stall");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_break_that_stays_latent() {
+    is_found(
+        Mutation::RechecksNothing,
+        deploys::latent_break,
+        "is latent",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_rollback_that_repeats_a_step() {
+    is_found(
+        Mutation::LeavesEachSection,
+        deploys::renamed_step,
+        "no stall",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_answer_that_overtakes_a_signal() {
+    is_found(
+        Mutation::AnswersWinRaces,
+        deploys::stalled_race,
+        "the winner differs",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_undo_of_a_call_that_has_changed_nothing() {
+    is_found(
+        ActorMutation::EachTurnChanges,
+        undoing::unchanged_call,
+        "the wallets differ",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_cancellation_during_the_last_step() {
+    is_found(
+        Mutation::CancelsDuringStep,
+        undoing::cancel_during_last_step,
+        "both sides are paid",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_cancelled_order_that_is_tried_again() {
+    is_found(
+        Mutation::RecallsNothing,
+        undoing::provider_down,
+        "has not ended",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_effect_that_is_withdrawn_in_doubt() {
+    is_found(
+        ActorMutation::WithdrawsInDoubt,
+        undoing::effect_in_doubt,
+        "ended in doubt",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_late_signal_that_is_lost() {
+    is_found(Mutation::TakesLateSignals, signals::late_signal, "is lost");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_answer_about_another_subject() {
+    is_found(
+        Mutation::TakesEachSubject,
+        signals::subjects,
+        "the courier differs",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_an_id_that_is_free_at_once() {
+    is_found(Mutation::FreesIds, signals::deleted_id, "the id is free");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_resumption_after_an_undo() {
+    is_found(
+        Mutation::ResumesAfterUndo,
+        mending::undone_failure,
+        "is not refused",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_books_that_a_changed_fee_unbalances() {
+    is_found(Mutation::IgnoresArguments, sweep::orders, "the wallet");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_books_that_a_cancellation_unbalances() {
+    is_found(Mutation::CancelsDuringStep, sweep::orders, "the wallet");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_flood_of_starts() {
+    is_found(
+        Mutation::AdmitsEachStart,
+        flood::flood,
+        "the call has waited",
     );
 }

@@ -8,6 +8,8 @@ use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
 use quorate::durable::{Effect, EffectAttempt, EffectError, GaveUp};
 use quorate::testing::{Simulation, SimulationError};
+use quorate_regions::cli::Exit;
+use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::workflows::{
@@ -16,6 +18,7 @@ use quorate_regions::workflows::{
 use tokio::time::{sleep, timeout};
 
 use crate::one_node::one_node;
+use crate::sweeps::run_command;
 
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 pub(super) const DAY: Duration = Duration::from_hours(24);
@@ -25,8 +28,11 @@ pub(super) static SCRIPTS: Workflow<u32, String> = Workflow::new("scripts")
     .signals(&[&GO])
     .keep_for(Duration::from_hours(7 * 24));
 pub(super) static WALLETS: Name<Wallet> = Name::new("wallets");
-/// Takes a label and its time in milliseconds, and returns the label.
-static ACT: Effect<(String, u64), String> = Effect::new("act");
+/// The wallets that have at least 100 cents.
+pub(super) static RICH: Index<u8> = Index::new("rich");
+/// Takes a label and its time in milliseconds, and returns the label. While [`IS_DOWN`] is set, the
+/// label `down` fails without effect, and `lost` in doubt.
+pub(super) static ACT: Effect<(String, u64), String> = Effect::new("act");
 pub(super) static DECLINE: Effect<(), Result<(), String>> = Effect::new("decline");
 pub(super) type Ending = Result<String, String>;
 pub(super) type Script = WorkflowRef<u32, String, String>;
@@ -36,6 +42,7 @@ thread_local! {
     static FUNCTION: RefCell<Option<Function>> = const { RefCell::new(None) };
     /// The keys that the provider has seen, and the labels of their effects.
     static ACTS: RefCell<(BTreeSet<String>, Vec<String>)> = RefCell::default();
+    pub(super) static IS_DOWN: Cell<bool> = const { Cell::new(true) };
     pub(super) static FLAW: Cell<Flaw> = const { Cell::new(Flaw::None) };
 }
 
@@ -77,6 +84,30 @@ impl Wallet {
         let rest = self.cents.checked_sub(cents);
         self.cents = rest.unwrap_or(0);
         rest.ok_or_else(|| "not enough".to_owned())
+    }
+
+    pub(super) fn try_debit(&mut self, cents: u64) -> bool {
+        let rest = self.cents.checked_sub(cents);
+        self.cents = rest.unwrap_or(self.cents);
+        rest.is_some()
+    }
+
+    pub(super) async fn work(&self, millis: u64) {
+        sleep(Duration::from_millis(millis)).await;
+    }
+
+    pub(super) async fn try_outside(&self) -> bool {
+        sleep(SECOND).await;
+        false
+    }
+
+    /// Signals a workflow durably, and perhaps starts it afterwards.
+    pub(super) fn tell(&mut self, id: &str, starts: bool, cx: &mut Context<Self>) {
+        let script = cx.workflows(SCRIPTS).get(id);
+        cx.send(script.signal(GO, 5)).stage();
+        if starts {
+            cx.send(script.start(0)).stage();
+        }
     }
 
     pub(super) fn checked_debit(
@@ -146,6 +177,9 @@ pub(super) fn program(node: ClusterBuilder) -> ClusterBuilder {
         async |w, _| FUNCTION.with_borrow(Clone::clone).expect("it is deployed")(w).await;
     let node = node
         .keyed(WALLETS, |_| Wallet::spec())
+        .index(WALLETS, RICH, |cents: &u64| {
+            (*cents >= 100).then_some((1, ()))
+        })
         .effect(DECLINE, async |_, ()| Ok(Err("declined".to_owned())))
         .effect(ACT, carry_out);
     node.workflow(SCRIPTS, function)
@@ -173,6 +207,13 @@ pub(super) async fn outcome(
         Ok(outcome) => Ok(outcome?),
         Err(_) => Err(format!("it has not ended: {:?}", script.status().await).into()),
     }
+}
+
+/// Runs a command that must be refused, and returns its output.
+pub(super) async fn refusal(node: &TestNode, words: &str) -> String {
+    let (exit, output) = run_command(node, words).await;
+    assert_ne!(exit, Exit::Well, "it is not refused: {output}");
+    output
 }
 
 pub(super) fn done(text: &str) -> WorkflowOutcome<String, String> {
@@ -213,6 +254,11 @@ async fn carry_out(
     sleep(Duration::from_millis(millis)).await;
     if label == "declined" {
         return Err(EffectError::permanent("no").without_effect());
+    }
+    match &*label {
+        "down" if IS_DOWN.get() => return Err(EffectError::transient("down").without_effect()),
+        "lost" if IS_DOWN.get() => return Err(EffectError::transient("no answer")),
+        _ => {}
     }
     ACTS.with_borrow_mut(|(keys, labels)| {
         labels.extend(keys.insert(attempt.key().to_owned()).then(|| label.clone()));

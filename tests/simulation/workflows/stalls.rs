@@ -60,7 +60,7 @@ pub(super) async fn changed_function() -> crate::Outcome {
 fn a_compensation_takes_back_what_an_earlier_version_has_done() {
     async fn lend(w: Steps, cents: u64, undoes: bool) -> Ending {
         let ann = w.keyed(WALLETS).get("ann");
-        let step = w.call("lend", ann.credit(cents));
+        let step = w.call("lend", ann.credit(cents)).may_change("cents");
         if undoes {
             step.undo(ann.debit(cents))
         } else {
@@ -274,6 +274,20 @@ fn a_workflow_past_a_limit_names_it_and_can_still_be_cancelled() {
         }
         assert_eq!(acts(), "a, wide, undo a, undo wide");
         assert_eq!(only(&cluster).keyed(WALLETS).get("ann").balance().await?, 0);
+        Ok(())
+    });
+}
+
+#[test]
+fn five_hundred_small_calls_begin_after_one_event() {
+    run(async || {
+        let (_cluster, script) = start(async |w| {
+            let wallet = w.keyed(WALLETS).get("ann");
+            let calls = (0..500).map(|it| w.call(format!("pay {it}"), wallet.credit(1)));
+            Ok(join_all(calls).await.len().to_string())
+        })
+        .await?;
+        assert_eq!(script.status().await??.problem, None);
         Ok(())
     });
 }

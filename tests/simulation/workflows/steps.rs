@@ -175,7 +175,7 @@ fn a_call_or_an_effect_that_was_refused_is_not_undone() {
 }
 
 #[test]
-fn a_waiting_workflow_leaves_the_memory_and_its_id_is_free_after_the_retention() {
+fn a_waiting_workflow_leaves_the_memory_and_is_deleted_after_the_retention() {
     run(async || {
         let (cluster, script) =
             start(async |w| Ok(format!("{:?}", w.wait("go", GO, Duration::MAX).await))).await?;
@@ -210,8 +210,9 @@ fn a_waiting_workflow_leaves_the_memory_and_its_id_is_free_after_the_retention()
         cluster
             .until(async || script.status().await.is_ok_and(|it| it.is_err()))
             .await?;
+        let script = node.workflows(SCRIPTS).get("b");
         assert!(script.start(1).await??);
-        command(node, "workflows scripts a --cancel").await;
+        command(node, "workflows scripts b --cancel").await;
         assert_eq!(outcome(&script).await?, WorkflowOutcome::Cancelled);
         assert_eq!(problems(node).await, [""; 0]);
         Ok(())

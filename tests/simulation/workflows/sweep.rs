@@ -1,110 +1,27 @@
-//! Orders of seats under all faults, with cancellations, a rolling upgrade, or a restore to a
-//! moment. Each order ends, and the seats, the wallets and the cards balance.
+//! Orders of seats under all faults, with cancellations at each step, deploys and rollbacks, or a
+//! restore to a moment. Each order ends or is named as stalled, and the seats, the wallets and the
+//! cards balance.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
-use futures_util::future::{join_all, try_join, try_join_all};
-use quorate::durable::{Effect, EffectAttempt, EffectError};
+use futures_util::future::join_all;
 use quorate::testing::{Simulation, SimulationError, note, random_below};
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use quorate_regions::workflows::{self, Signal, Steps, Workflow, WorkflowRef};
+use quorate_regions::workflows::{Stage, WorkflowOutcome, WorkflowRef};
 use tokio::time::{sleep, timeout};
 
+use super::box_office::{
+    Basket, CARDS, INSTALMENTS, KEYS, MISBEHAVES, ORDERS, PAY, PURSES, SECTIONS, TILL, program,
+};
 use super::script::SECOND;
 use crate::backups::command;
+use crate::one_node::problems;
 use crate::sweeps::{REGIONS, pause, set_distances, some_faults};
 use crate::{Outcome, observer, one_of};
-
-static SECTIONS: Name<Section> = Name::new("sections");
-static PURSES: Name<Purse> = Name::new("purses");
-static PAY: Signal = Signal::new("pay");
-static ORDERS: Workflow<Basket> = Workflow::new("orders").signals(&[&PAY]);
-/// Each takes an order and one of its instalments.
-static CHARGE: Effect<(String, u32)> = Effect::new("charge").timeout(Duration::from_secs(3));
-static REFUND: Effect<(String, u32)> = Effect::new("refund").timeout(Duration::from_secs(3));
-
-const KEYS: [&str; 3] = ["a", "b", "c"];
-const INSTALMENTS: u32 = 2;
-/// The cents of all orders together are more, so some debits fail.
-const PURSE_LIMIT: u64 = 40;
-
-thread_local! {
-    /// The provider's books: the first request under each key, and whether it was a refund.
-    static CARDS: RefCell<BTreeMap<String, (String, u32, bool)>> = RefCell::default();
-    static MISBEHAVES: Cell<bool> = const { Cell::new(true) };
-}
-
-#[message]
-#[derive(Clone, Debug)]
-struct Basket {
-    seats: Vec<(String, u64)>,
-    purse: String,
-    cents: u64,
-    expiry: Duration,
-}
-
-/// The order of each seat that is taken, and whether it is sold.
-type Seats = BTreeMap<u64, (String, bool)>;
-
-#[actor]
-struct Section(#[autosaved] Seats);
-
-#[actor]
-impl Section {
-    pub(super) fn hold(&mut self, order: &str, seat: u64) -> Result<(), String> {
-        let before = self.0.insert(seat, (order.to_owned(), false));
-        assert!(
-            before.as_ref().is_none_or(|it| it.0 != order),
-            "{order} holds a seat twice"
-        );
-        before.map_or(Ok(()), |_| Err("the seat is taken".to_owned()))
-    }
-
-    pub(super) fn release(&mut self, order: &str, seat: u64) {
-        assert_eq!(
-            self.0.remove(&seat),
-            Some((order.to_owned(), false)),
-            "the seats differ"
-        );
-    }
-
-    pub(super) fn sell(&mut self, order: &str, seat: u64) {
-        let before = self.0.insert(seat, (order.to_owned(), true));
-        assert_eq!(before, Some((order.to_owned(), false)), "the seats differ");
-    }
-
-    pub(super) fn seats(&self) -> Seats {
-        self.0.clone()
-    }
-}
-
-/// The cents that were taken.
-#[actor]
-struct Purse(#[autosaved] u64);
-
-#[actor]
-impl Purse {
-    pub(super) fn take(&mut self, cents: u64) -> Result<(), HandlerError> {
-        self.0 += cents;
-        match self.0 {
-            _ if MISBEHAVES.get() && random_below(6) == 0 => Err(HandlerError::new(503, "not now")),
-            ..=PURSE_LIMIT => Ok(()),
-            _ => Err(HandlerError::new(409, "not enough")),
-        }
-    }
-
-    pub(super) fn give_back(&mut self, cents: u64) {
-        self.0 -= cents;
-    }
-
-    pub(super) fn taken(&self) -> u64 {
-        self.0
-    }
-}
 
 #[test]
 #[ignore = "slow: .ci/run sweeps"]
@@ -118,91 +35,12 @@ fn seats_and_wallets_balance_after_a_restore_to_a_moment() {
     Simulation::new().seeds(1).run(restored);
 }
 
-async fn order(w: Steps, basket: Basket, release: u32) -> Result<(), String> {
-    let (id, purse) = (w.id(), w.keyed(PURSES).get(&basket.purse));
-    let section = |key| w.keyed(SECTIONS).get(key);
-    let reserve = async {
-        let holds = basket.seats.iter().map(|(key, seat)| {
-            let hold = w.call(format!("hold {key}"), section(key).hold(id, *seat));
-            hold.undo(section(key).release(id, *seat))
-        });
-        let take = w
-            .call("take", purse.take(basket.cents))
-            .undo(purse.give_back(basket.cents));
-        try_join(try_join_all(holds), async {
-            take.await.map_err(|it| it.to_string())
-        })
-        .await?;
-        if release > 1 && w.changed("with audit") {
-            w.call("audit", purse.taken()).await;
-        }
-        for part in 0..INSTALMENTS {
-            w.wait(format!("payment {part}"), PAY, Duration::MAX).await;
-            let input = || (id.to_owned(), part);
-            let charge = w.run(format!("charge {part}"), CHARGE.with(input()));
-            charge
-                .undo(REFUND.with(input()))
-                .await
-                .map_err(|it| it.to_string())?;
-        }
-        Ok::<_, String>(())
-    };
-    tokio::select! {
-        reserved = reserve => reserved?,
-        () = w.sleep("expiry", basket.expiry) => return Err("it has expired".to_owned()),
-    }
-    w.commit();
-    for (key, seat) in &basket.seats {
-        w.call(format!("sell {key}"), section(key).sell(id, *seat))
-            .await;
-    }
-    Ok(())
-}
-
-/// Honours keys, and fails at random, before or after its work. It never gives a refund up.
-async fn provider(
-    attempt: EffectAttempt,
-    (order, part): (String, u32),
-    is_refund: bool,
-) -> Result<(), EffectError> {
-    let fate = if MISBEHAVES.get() {
-        random_below(12)
-    } else {
-        u64::MAX
-    };
-    let is_known = CARDS.with_borrow(|it| it.contains_key(attempt.key()));
-    if fate == 0 && !is_refund && !is_known {
-        return Err(EffectError::permanent("declined").without_effect());
-    }
-    CARDS.with_borrow_mut(|it| {
-        it.entry(attempt.key().to_owned())
-            .or_insert((order, part, is_refund));
-    });
-    pause(1).await;
-    match fate {
-        1 | 2 => Err(EffectError::transient("the answer was lost")),
-        3 if !is_refund => Err(EffectError::permanent("nobody knows")),
-        _ => Ok(()),
-    }
-}
-
-fn program(release: u32) -> impl Fn(ClusterBuilder) -> ClusterBuilder + Copy {
-    move |node| {
-        command::note_runtime(&node);
-        node.keyed(SECTIONS, |_| Section::spec().stop_after_idle(SECOND))
-            .keyed(PURSES, |_| Purse::spec())
-            .effect(CHARGE, |attempt, input| provider(attempt, input, false))
-            .effect(REFUND, |attempt, input| provider(attempt, input, true))
-            .workflow(ORDERS, async move |w, basket| {
-                order(w, basket, release).await
-            })
-    }
-}
-
 struct BoxOffice {
     cluster: TestCluster,
     /// The basket of each order, and whether its start was confirmed.
     baskets: RefCell<Vec<(Basket, bool)>>,
+    /// For the orders whose cancellation has got an answer, whether it was granted.
+    cancelled: RefCell<BTreeMap<usize, bool>>,
 }
 
 pub(super) async fn orders() -> Outcome {
@@ -211,17 +49,19 @@ pub(super) async fn orders() -> Outcome {
     let faults = office.cluster.disturb(some_faults());
     office.during(sleep(25 * SECOND)).await;
     faults.end().await?;
-    let upgrade = async {
-        for node in office.cluster.nodes() {
-            node.restart_with(program(2)).await?;
-            pause(4).await;
-        }
-        Outcome::Ok(())
-    };
-    office.during(upgrade).await?;
-    let faults = office.cluster.disturb(some_faults());
-    office.during(sleep(10 * SECOND)).await;
-    faults.end().await?;
+    let releases = one_of(&[[2, 1], [2, 3], [3, 1], [3, 2]]);
+    for release in releases {
+        office.during(office.deploy(release)).await?;
+        let faults = office.cluster.disturb(some_faults());
+        office.during(sleep(6 * SECOND)).await;
+        faults.end().await?;
+    }
+    office.check_stalls_are_named().await?;
+    // Release 2 ends all orders but those of release 3.
+    for release in [2, 3] {
+        office.deploy(release).await?;
+        office.check_stalls_are_named().await?;
+    }
     office.check(false).await
 }
 
@@ -267,6 +107,7 @@ impl BoxOffice {
         Ok(Self {
             cluster,
             baskets: RefCell::default(),
+            cancelled: RefCell::default(),
         })
     }
 
@@ -296,22 +137,62 @@ impl BoxOffice {
         let is_started = self.order(number).await.start(basket).await == Ok(Ok(true));
         self.baskets.borrow_mut()[number].1 = is_started;
         for part in 0..=INSTALMENTS {
-            pause(1).await;
+            // Short pauses meet the steps that are under way.
+            sleep(Duration::from_millis(random_below(one_of(&[300, 1_500])))).await;
             let order = self.order(number).await;
-            match random_below(8) {
-                0 => drop(order.cancel().await),
-                _ => drop(
-                    order
-                        .signal(PAY, ())
-                        .once(part.to_string())
-                        .timeout(5 * SECOND)
-                        .await,
-                ),
+            if random_below(if part == INSTALMENTS { 2 } else { 8 }) > 0 {
+                let signal = order.signal(PAY, ()).once(part.to_string());
+                drop(signal.timeout(5 * SECOND).await);
+                continue;
             }
+            let is_granted = match order.cancel().await {
+                Ok(Ok(true)) => true,
+                Ok(Err(refusal)) if refusal.status() == 409 => false,
+                _ => continue,
+            };
+            self.cancelled.borrow_mut().insert(number, is_granted);
         }
     }
 
-    async fn order(&self, number: usize) -> WorkflowRef<Basket, (), String> {
+    async fn deploy(&self, release: u32) -> Outcome {
+        note(format_args!("deploys release {release}"));
+        for node in self.cluster.nodes() {
+            node.restart_with(program(release)).await?;
+            pause(4).await;
+        }
+        Ok(())
+    }
+
+    /// Waits until each order has ended or stalls, and checks that the status then names a stall.
+    async fn check_stalls_are_named(&self) -> Outcome {
+        MISBEHAVES.set(false);
+        self.cluster.settle().await?;
+        let count = self.baskets.borrow().len();
+        for _ in 0..5 {
+            // Each order expires within this time, and a stalled one tries again.
+            sleep(65 * SECOND).await;
+            let mut stages = Vec::new();
+            for number in 0..count {
+                let status = self
+                    .order(number)
+                    .await
+                    .status()
+                    .timeout(60 * SECOND)
+                    .await?;
+                stages.extend(status.ok().map(|it| it.stage).filter(|it| !it.has_ended()));
+            }
+            if stages.iter().all(|it| *it == Stage::Stalled) {
+                let named = problems(self.cluster.any_node().await).await.concat();
+                assert_eq!(named.contains("has stalled"), !stages.is_empty(), "{named}");
+                note(format_args!("{} orders have stalled", stages.len()));
+                return Ok(());
+            }
+        }
+        observer::check()?;
+        Err("an order has not ended, and has not stalled".into())
+    }
+
+    async fn order(&self, number: usize) -> WorkflowRef<Basket, u64, String> {
         self.cluster
             .any_node()
             .await
@@ -334,20 +215,34 @@ impl BoxOffice {
                 )
                 .into());
             };
-            let is_done = match outcome {
-                Err(error) if error.status() == 404 && (is_restored || !is_started) => false,
-                outcome => outcome? == workflows::WorkflowOutcome::Done(()),
+            let outcome = match outcome {
+                Err(error) if error.status() == 404 && (is_restored || !is_started) => None,
+                outcome => Some(outcome?),
             };
+            let is_done = matches!(outcome, Some(WorkflowOutcome::Done(_)));
+            if let Some(is_granted) = self
+                .cancelled
+                .borrow()
+                .get(&number)
+                .filter(|_| !is_restored)
+            {
+                assert_eq!(
+                    is_done, !is_granted,
+                    "the cancellation of {number} is not true"
+                );
+            }
             check_card(&number.to_string(), is_done, is_restored);
-            if is_done {
+            if let Some(WorkflowOutcome::Done(cents)) = outcome {
                 let seats = basket.seats.iter().cloned();
                 sold.extend(seats.map(|it| (it, (number.to_string(), true))));
-                *taken.entry(&*basket.purse).or_insert(0) += basket.cents;
+                for purse in [&*basket.purse, TILL] {
+                    *taken.entry(purse).or_insert(0) += cents;
+                }
                 done += 1;
             }
         }
         let (node, mut seats) = (self.cluster.any_node().await, BTreeMap::new());
-        for key in KEYS {
+        for key in KEYS.into_iter().chain([TILL]) {
             let of_section = node
                 .keyed(SECTIONS)
                 .get(key)

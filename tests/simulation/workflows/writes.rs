@@ -1,39 +1,11 @@
 //! Each kind of step makes the writes that `benches/README.md` lists.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-
-use metrics::{Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
 use quorate_regions::prelude::*;
 use quorate_regions::workflows::Steps;
 use tokio::time::sleep;
 
+use super::counters::Counters;
 use super::script::{DAY, Ending, GO, SCRIPTS, SECOND, WALLETS, act, only, run, start};
-
-/// Records only one metric. The exporter for Prometheus would wait for a real clock.
-#[derive(Default)]
-struct WriteCounter(Arc<AtomicU64>);
-
-impl Recorder for WriteCounter {
-    fn describe_counter(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
-    fn describe_gauge(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
-    fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
-
-    fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
-        match key.name() {
-            "quorate_record_writes_total" => Counter::from_arc(self.0.clone()),
-            _ => Counter::noop(),
-        }
-    }
-
-    fn register_gauge(&self, _: &Key, _: &Metadata<'_>) -> Gauge {
-        Gauge::noop()
-    }
-
-    fn register_histogram(&self, _: &Key, _: &Metadata<'_>) -> Histogram {
-        Histogram::noop()
-    }
-}
 
 /// Runs as many steps as its signal says, of the kind with which its id begins.
 async fn steps(w: Steps) -> Ending {
@@ -55,9 +27,9 @@ async fn steps(w: Steps) -> Ending {
 #[ignore = "slow: .ci/run scenarios"]
 fn each_kind_of_step_makes_the_published_writes() {
     run(async || {
-        let recorder = WriteCounter::default();
+        let recorder = Counters::default();
         let _recording = metrics::set_default_local_recorder(&recorder);
-        let writes = || recorder.0.load(Ordering::Relaxed) as u32;
+        let writes = || recorder.sum("quorate_record_writes_total") as u32;
         let (cluster, _) = start(steps).await?;
         let mut table = Vec::new();
         for kind in ["call", "send", "run", "sleep", "value"] {

@@ -94,7 +94,8 @@ impl HandlerError {
     }
 
     /// Creates an error whose text is only for operators.
-    pub(crate) fn private(status: u16, text: &str) -> Self {
+    #[doc(hidden)]
+    pub fn private(status: u16, text: &str) -> Self {
         Self::new(status, format!("{PRIVATE}{text}"))
     }
 

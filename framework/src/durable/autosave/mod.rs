@@ -52,7 +52,7 @@ pub(crate) struct Autosave {
     pub(crate) staged: Staged,
     pub(super) turn: OpenTurn,
     /// Set while the method of a durable call runs.
-    pub(super) call: Option<Arc<CallReply>>,
+    pub(crate) call: Option<Arc<CallReply>>,
     pub(super) origin: FieldOrigin,
     /// Whether the actor has an `#[autosaved]` field.
     pub(super) has_field: bool,

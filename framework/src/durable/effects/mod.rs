@@ -9,6 +9,7 @@
 //! runner     runs the attempts of one kind of effect on this node
 //! jobs       decides which attempts begin, and keeps their results        (pure)
 //! fair_queue the queue that serves actors round-robin                     (pure)
+//! harmless   remembers the effects whose attempts have all changed nothing
 //! moving     lets the planned move of an actor wait for running attempts
 //! metrics    the metrics of one kind of effect
 //! ```
@@ -18,6 +19,7 @@
 mod attempt;
 mod fair_queue;
 mod function;
+mod harmless;
 mod item_route;
 mod jobs;
 mod metrics;

@@ -14,6 +14,7 @@ use tokio::time::{Instant, timeout};
 use tracing::{Instrument as _, Span};
 
 use super::function::{EffectTypes, Inputs, unreadable};
+use super::harmless::HarmlessEffects;
 use super::item_route::ItemRoute;
 use super::jobs::{JobFacts, JobId, Jobs};
 use super::metrics::{AttemptEnd, EffectMetrics};
@@ -46,6 +47,8 @@ pub(crate) struct EffectRunners {
 struct Runner {
     function: EffectFunction,
     jobs: Mutex<Jobs<QueuedJob, JobSlot>>,
+    /// Changed only under the lock of `jobs`.
+    harmless: HarmlessEffects,
     metrics: EffectMetrics,
 }
 
@@ -58,6 +61,9 @@ pub(super) struct JobSlot {
     pub(super) running_since: Option<Instant>,
     reports_items: bool,
 }
+
+/// Effects that cannot have happened so far, each with its lease.
+type Harmless = Vec<(Mark, Option<Lease>)>;
 
 struct QueuedJob {
     job: EffectJob,
@@ -72,6 +78,7 @@ impl EffectRunners {
         let runner = Runner {
             jobs: Mutex::new(Jobs::new(function.concurrency)),
             function,
+            harmless: HarmlessEffects::default(),
             metrics: EffectMetrics::new(name),
         };
         self.kinds.write().insert(name, Arc::new(runner));
@@ -129,6 +136,17 @@ impl EffectRunners {
                 }
             }
         }
+    }
+
+    /// See [`Receivers::take_harmless`](crate::storage::Receivers::take_harmless).
+    pub(crate) fn take_harmless(&self, effect: Mark, lease: Option<&Lease>) -> bool {
+        self.kinds.read().values().any(|runner| {
+            let jobs = runner.jobs.lock();
+            let is_harmless = runner.harmless.take(effect, lease);
+            let slots = jobs.slots_of_effect(effect.life, effect.number);
+            slots.filter(|_| is_harmless).for_each(JobSlot::cancel);
+            is_harmless
+        })
     }
 
     /// See [`reset_streaming_effects`](crate::host::reset_streaming_effects).
@@ -229,7 +247,7 @@ impl Runner {
 
     async fn work(&self, system: &System) {
         loop {
-            let jobs = (self.jobs.lock()).next_attempt(self.function.batch_max, QueuedJob::begin);
+            let (jobs, harmless) = self.next_attempt();
             let sole = match &jobs[..] {
                 [] => return,
                 [(_, job)] if job.count == 1 => Some(job),
@@ -244,9 +262,25 @@ impl Runner {
             };
             let (end, answer) = self.judge(result, sole);
             timer.end(end);
-            self.publish(&jobs, &answer);
+            self.publish(&jobs, &answer, harmless);
             tokio::task::coop::consume_budget().await;
         }
+    }
+
+    /// Begins an attempt. Returns its jobs, and those of their effects that cannot have happened so
+    /// far.
+    fn next_attempt(&self) -> (Vec<(JobFacts, QueuedJob)>, Harmless) {
+        let (mut jobs, mut harmless) = (self.jobs.lock(), Vec::new());
+        let attempt = jobs.next_attempt(self.function.batch_max, QueuedJob::begin);
+        for (_, job) in &attempt {
+            let EffectJob { lease, batch, .. } = &job.job;
+            // Only the first effect counts, because only by that can a waiting job be cancelled.
+            let mark = job.effects()[0].mark;
+            if self.harmless.take(mark, lease.as_ref()) || mark.number > batch.doubted_up_to {
+                harmless.push((mark, lease.clone()));
+            }
+        }
+        (attempt, harmless)
     }
 
     /// Completes if an attempt has only one effect, and that effect is cancelled. The cancellation
@@ -329,8 +363,14 @@ impl Runner {
         &self,
         attempt: &[(JobFacts, QueuedJob)],
         answer: &Result<StoredState, EffectError>,
+        harmless: Harmless,
     ) {
         let mut jobs = self.jobs.lock();
+        if answer.as_ref().is_err_and(|it| !it.may_have_happened) {
+            for (effect, lease) in harmless {
+                self.harmless.insert(effect, lease.as_ref());
+            }
+        }
         for (facts, job) in attempt {
             let last = job.effects().last().map_or(0, |it| it.mark.number);
             let outcome = match answer {

@@ -33,6 +33,7 @@ pub struct UnsavedEffect {
     settings: EffectSettings,
     pub(super) types: EffectTypes,
     input: Result<StoredState, EncodeError>,
+    input_schema: &'static Schema,
     output: &'static Schema,
     key: Option<String>,
     name: Option<String>,
@@ -166,6 +167,13 @@ impl<A: Actor> Saving<'_, A> {
     pub fn cancel_effect(self, name: &str) -> Self {
         self.with_entry(Ok(EntryChange::CancelEffect(name.to_owned())))
     }
+
+    /// Ends the effect whose answer comes with this value, as soon as it is sure that the effect
+    /// has not happened. An effect in doubt goes on.
+    #[doc(hidden)]
+    pub fn withdraw_effect(self, value: AnyValue) -> Self {
+        self.with_entry(Ok(EntryChange::WithdrawEffect(value)))
+    }
 }
 
 impl UnsavedEffect {
@@ -174,6 +182,7 @@ impl UnsavedEffect {
             settings: kind.settings,
             types: EffectTypes::of::<I, O>(),
             input: StoredState::try_of(input),
+            input_schema: I::STORED_SCHEMA,
             output: O::SCHEMA,
             key: None,
             name: None,
@@ -190,6 +199,11 @@ impl UnsavedEffect {
     /// Returns the name of the kind.
     pub fn kind(&self) -> &'static str {
         self.settings.name
+    }
+
+    /// Returns the input with its schema, unless it cannot be encoded.
+    pub fn input(&self) -> Option<(&'static Schema, &StoredState)> {
+        Some((self.input_schema, self.input.as_ref().ok()?))
     }
 
     /// Returns the input, unless it cannot be encoded.
@@ -213,7 +227,7 @@ impl UnsavedEffect {
         let refused =
             |why| SaveError::Failed(format!("the effect `{name}` cannot be saved: {why}"));
         self.into_unsent(system, actor)
-            .map(EntryChange::Send)
+            .map(|it| EntryChange::Send(Box::new(it)))
             .map_err(refused)
     }
 
@@ -247,6 +261,7 @@ impl UnsavedEffect {
             name: self.name,
             then: self.then.transpose()?,
             items,
+            is_withdrawn: false,
             answer: None,
         };
         let message = SavedMessage::new(name, arguments).traced();

@@ -312,19 +312,22 @@ pub(in crate::durable) async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDe
     if let Some(turn) = cx.turn() {
         turn.begin(call.delivery(), earlier);
     }
+    let mut has_acted = false;
     if is_not_found {
         if let Some(address) = &call.return_address {
             address.say_not_found(cx);
         }
     } else if !call.is_release() {
         let request = (!call.is_durable()).then_some(RequestKind::Call);
+        let is_async = actor.kind().is_async;
         let has_sent = outputs::has_sent(run_message(actor, request)).await;
+        has_acted = has_sent || is_async;
         if let Some(turn) = actor.cx().turn().filter(|_| !call.is_durable()) {
-            turn.facts.may_be_retried = turn.asks_for_retry && !has_sent;
+            turn.facts.may_be_retried = (turn.asks_for_retry || turn.is_premature) && !has_sent;
         }
     }
     if let Some(address) = &call.return_address {
-        address.stage_reply(&mut actor.cx());
+        address.stage_reply(&mut actor.cx(), has_acted);
     }
     match finish(&mut actor.cx(), &call, id).await {
         Ok(()) if call.is_durable() => call.release(actor, Some(AttemptAnswer::AlreadyHandled)),

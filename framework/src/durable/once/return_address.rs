@@ -12,6 +12,7 @@ use crate::header::ref_name::RefName;
 use crate::message::form::Form;
 use crate::message::schema::{OwnSchema, Schema};
 use crate::message::{Body, EncodeError};
+use crate::mutations::ActorMutation;
 use crate::storage::{
     AnswerForm, AnyAnswer, AnyValue, Callback, Change, EntryChange, SaveError, SavedMessage,
     StoredState, UnsentMessage,
@@ -33,12 +34,13 @@ impl ReturnAddress {
     /// Returns the return address of a message, or `None` if the message is no durable call.
     pub(super) fn of(message: &SavedMessage, (schema, not_found): ReplyKind) -> Option<Self> {
         let callback = message.callback()?.clone();
+        let to = callback.actor.clone()?;
         Some(Self {
-            to: callback.actor.clone()?,
+            reply: Arc::new(CallReply::new(to.clone(), callback.value.clone())),
+            to,
             callback,
             schema: schema.own(),
             not_found,
-            reply: Arc::default(),
         })
     }
 
@@ -84,8 +86,14 @@ impl ReturnAddress {
     }
 
     /// Stages the reply of a method that has returned, unless the call has to be delivered again.
-    pub(super) fn stage_reply(&self, cx: &mut AnyContext<'_>) -> Option<()> {
-        cx.autosave()?.call = None;
+    /// `has_acted` says that the method may have changed something outside of its actor.
+    pub(super) fn stage_reply(&self, cx: &mut AnyContext<'_>, has_acted: bool) -> Option<()> {
+        let autosave = cx.autosave()?;
+        autosave.call = None;
+        let has_changed = has_acted
+            || !autosave.staged.is_empty()
+            || autosave.turn.checkpoint.is_some()
+            || ActorMutation::EachTurnChanges.is_planted();
         let turn = cx.turn()?;
         (turn.facts.is_durable_call, turn.facts.may_be_retried) = (true, turn.asks_for_retry);
         let is_undecoded = self.callback.form != AnswerForm::Typed;
@@ -95,18 +103,21 @@ impl ReturnAddress {
         let answer = match (refusal, self.reply.get()) {
             (Some(SaveError::Failed(why)), _) => StoredState::of(&AnyAnswer::Refusal(why)),
             (Some(error), _) => StoredState::of(&AnyAnswer::Refusal(error.to_string())),
-            (None, reply) => self.answer(reply.ok()?.as_bytes(), has_error),
+            (None, reply) => self.answer(reply.ok()?.as_bytes(), has_error, has_changed),
         };
         let message = self.callback.message(answer, 0).traced();
-        let send = EntryChange::Send(UnsentMessage::new(self.to.clone(), message));
+        let send = EntryChange::Send(Box::new(UnsentMessage::new(self.to.clone(), message)));
         cx.autosave()?.staged.changes.push(Change::Entry(send));
         Some(())
     }
 
-    fn answer(&self, reply: &[u8], is_error: bool) -> StoredState {
+    fn answer(&self, reply: &[u8], is_error: bool, has_changed: bool) -> StoredState {
         let any = || AnyValue::new(&self.schema.text, reply);
         match (self.callback.form, is_error) {
             (AnswerForm::Typed, _) => StoredState::with_schema(self.schema, reply),
+            (AnswerForm::WithChange, false) if !has_changed => {
+                StoredState::of(&AnyAnswer::Unchanged(any()))
+            }
             (_, false) => StoredState::of(&AnyAnswer::Value(any())),
             (_, true) => StoredState::of(&AnyAnswer::Error(any())),
         }

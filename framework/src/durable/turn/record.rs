@@ -22,6 +22,7 @@ use crate::storage::SaveError;
 pub(super) type PortAnswer = OnceLock<Option<MethodError>>;
 
 #[derive(Default)]
+#[allow(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct TurnRecord {
     pub(crate) facts: TurnFacts,
     /// The earlier attempts of the message, as far as they are known.
@@ -30,6 +31,9 @@ pub(crate) struct TurnRecord {
     pub(super) error: Option<Box<ErrorTexts>>,
     /// Whether that `Err` tells its caller to try again.
     pub(crate) asks_for_retry: bool,
+    /// Whether that `Err` only says that the call has come too early, and so is not saved for its
+    /// idempotency key.
+    pub(crate) is_premature: bool,
     /// Whether the method has begun a pipe whose output may change the state.
     pub(super) has_piped_change: bool,
     /// The error of the first save that has failed.

@@ -39,14 +39,15 @@ impl Layout {
     /// The archive is damaged.
     pub fn json_as(&self, archive: &[u8], style: JsonStyle) -> Result<String, Mismatch> {
         let input = Input(archive);
-        let mut json = Json {
-            input,
-            style,
-            budget: Budget::of_output(archive),
-            text: String::with_capacity(2 * archive.len()),
-            is_in_any_value: false,
-        };
+        let mut json = Json::new(input, style, 2 * archive.len());
         json.value(self, input.root(self.size)?)?;
+        Ok(json.text)
+    }
+
+    /// Returns the JSON of a part of an archive.
+    pub(super) fn json_at(&self, input: Input<'_>, at: usize) -> Result<String, Mismatch> {
+        let mut json = Json::new(input, JsonStyle::default(), 0);
+        json.value(self, at)?;
         Ok(json.text)
     }
 }
@@ -62,7 +63,17 @@ struct Json<'a> {
     is_in_any_value: bool,
 }
 
-impl Json<'_> {
+impl<'a> Json<'a> {
+    fn new(input: Input<'a>, style: JsonStyle, capacity: usize) -> Self {
+        Self {
+            input,
+            style,
+            budget: Budget::of_output(input.0),
+            text: String::with_capacity(capacity),
+            is_in_any_value: false,
+        }
+    }
+
     fn value(&mut self, layout: &Layout, at: usize) -> Result<(), Mismatch> {
         let input = self.input;
         self.budget.spend(1)?;

@@ -218,6 +218,15 @@ impl Layout {
         Self::new(word, Structure::Record(fields), extent, shape)
     }
 
+    /// Returns these arguments, or else arguments with only this type under that name. The archives
+    /// of both are the same.
+    pub(crate) fn into_arguments(self, name: &str) -> Self {
+        if self.word == "arguments" {
+            return self;
+        }
+        Self::record("arguments", vec![LaidField::new(name, false, self)])
+    }
+
     /// Returns the layout of an enum. Returns `None` if two variants have the same tag or name, or
     /// if a tag does not fit into a byte.
     pub(super) fn variants(written: Vec<(&str, Option<u8>, Vec<LaidField>)>) -> Option<Self> {

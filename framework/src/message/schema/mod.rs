@@ -17,6 +17,7 @@
 //! convert    carries out a plan on an archive
 //! integer    converts a number to a wider type, or to a narrower one if it fits
 //! join       makes the arguments of a method from the archives of single values
+//! compare    finds the difference of two values, by the rules of conversions
 //! json       converts an archive to JSON
 //! display    formats times, ids and bytes for that JSON
 //! from_json  converts JSON to an archive (feature `from-json`)
@@ -25,6 +26,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod compare;
 mod convert;
 mod display;
 mod file;
@@ -42,6 +44,7 @@ mod signature;
 mod text;
 mod tree;
 
+pub use self::compare::ValueDifference;
 #[cfg(feature = "test-util")]
 pub(crate) use self::file::SchemaLine;
 pub(crate) use self::file::Subject;

@@ -14,7 +14,9 @@ use crate::mutations::ActorMutation;
 use crate::storage::clock::ClockReading;
 use crate::storage::outbox::RELEASED_MARK_LASTS;
 use crate::storage::tables::{EncodedEntry, StoredTable, Sweep, with_expiry};
-use crate::storage::{Change, Contents, ItemBatch, Mark, SaveError, SpaceId, UnsentMessage};
+use crate::storage::{
+    AnyValue, Change, Contents, ItemBatch, Mark, SaveError, SpaceId, UnsentMessage,
+};
 
 /// The size up to which the entries of a space, or the idempotency keys, stay in the record.
 pub(crate) const SMALL_BYTES_MAX: usize = 4 << 10;
@@ -29,11 +31,13 @@ pub(crate) enum EntryChange {
     Put(EncodedEntry),
     Remove(Bytes),
     /// Adds a message or an effect, which has no number yet, to the outbox.
-    Send(UnsentMessage),
+    Send(Box<UnsentMessage>),
     /// Adds a batch of items to its effect (F12).
     Items(ItemBatch),
     /// Gives up the effects with this name (F13).
     CancelEffect(String),
+    /// Withdraws the effect whose answer comes with this value (F16).
+    WithdrawEffect(AnyValue),
     /// Raises the mark of a sender. `is_first` says that the mark is new, so that the count of
     /// unreleased marks grows.
     Mark {
@@ -76,6 +80,7 @@ impl EntryChange {
             Self::Mark { .. }
             | Self::Items(_)
             | Self::CancelEffect(_)
+            | Self::WithdrawEffect(_)
             | Self::Release(_)
             | Self::RemoveMark(_)
             | Self::Indexes
@@ -143,7 +148,7 @@ impl<'a> Draft<'a> {
                     self.set(space, key, None);
                 }
             }
-            EntryChange::Send(unsent) => self.send(unsent)?,
+            EntryChange::Send(unsent) => self.send(*unsent)?,
             EntryChange::Items(batch) => {
                 if let Some(space) = self.next.extras.spaces.outbox()
                     && self.entries.outbox.add_items(self.next.number, &batch)
@@ -153,6 +158,14 @@ impl<'a> Draft<'a> {
             }
             EntryChange::CancelEffect(name) => {
                 self.cancels |= self.entries.outbox.cancel(self.next.number, &name);
+            }
+            EntryChange::WithdrawEffect(value) => {
+                if let Some(space) = self.next.extras.spaces.outbox()
+                    && let Some(effect) = self.entries.outbox.withdraw(&value)
+                {
+                    let (key, value) = effect.withdrawn_entry(self.next.format);
+                    self.set(space, key, Some(value));
+                }
             }
             EntryChange::Mark { mark, is_first } => {
                 let space = self.count_marks(is_first.into());

@@ -136,7 +136,11 @@ impl Courier {
             AttemptStage::Attended
         };
         let hold = store.restore_hold();
+        let is_harmless = |effect| self.receivers.take_harmless(effect, self.lease.as_ref());
         loop {
+            if shared.lock().end_withdrawn(origin.elapsed(), &is_harmless) {
+                shared.note_progress();
+            }
             let cancelled = std::mem::take(&mut shared.lock().cancelled);
             for effect in &cancelled {
                 self.receivers.drop_attempt(*effect);

@@ -8,7 +8,7 @@
 //!
 //! start           255 255 255 255
 //! effect          key:bytes sequence:u64 name:bytes? then:callback? items:callback?
-//!                 (shape:u64 answer:bytes)?
+//!                 withdrawn:u8 (shape:u64 answer:bytes)?
 //! ```
 //! These bytes are stored for ever, and numbers in keys are big-endian. `record/message.rs` defines
 //! `message`, `callback` and `?`. Another kind of work gets another number after `start`, and a
@@ -44,10 +44,21 @@ impl UnsentMessage {
 
     /// Returns the entry of an effect that has ended with this answer.
     pub(super) fn ended_entry(&self, answer: &StoredState, format: RecordFormat) -> (Bytes, Bytes) {
-        let effect = self.effect.clone().map(|it| SavedEffect {
-            answer: Some(answer.clone()),
-            ..it
-        });
+        self.changed_entry(format, |effect| effect.answer = Some(answer.clone()))
+    }
+
+    /// Returns the entry of an effect that is withdrawn.
+    pub(crate) fn withdrawn_entry(&self, format: RecordFormat) -> (Bytes, Bytes) {
+        self.changed_entry(format, |effect| effect.is_withdrawn = true)
+    }
+
+    fn changed_entry(
+        &self,
+        format: RecordFormat,
+        change: impl FnMut(&mut SavedEffect),
+    ) -> (Bytes, Bytes) {
+        let mut effect = self.effect.clone();
+        effect.iter_mut().for_each(change);
         (self.key(), format.entry(self, effect.as_ref()).into())
     }
 
@@ -86,8 +97,9 @@ impl UnsentMessage {
             put_option(&mut out, effect.name.as_deref(), put_text);
             put_option(&mut out, effect.then.as_ref(), Callback::put);
             put_option(&mut out, effect.items.as_ref(), Callback::put);
+            out.push(effect.is_withdrawn.into());
             put_option(&mut out, effect.answer.as_ref(), |it, out| {
-                put_state(out, it)
+                put_state(out, it);
             });
         }
         out
@@ -113,6 +125,7 @@ impl UnsentMessage {
                     name: input.option(PackedInput::text)?,
                     then: input.option(Callback::take)?,
                     items: input.option(Callback::take)?,
+                    is_withdrawn: input.flag()?,
                     answer: input.option(PackedInput::state)?.map(owned),
                 };
                 Self::of_effect(message, effect, is_ordered)

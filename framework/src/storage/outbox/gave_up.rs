@@ -5,7 +5,7 @@ use std::fmt;
 use super::unsent::UnsentMessage;
 use crate::message::schema::Schema;
 use crate::message::{Message, Storable};
-use crate::storage::{StoredState, archive_of};
+use crate::storage::{AnyValue, StoredState, archive_of};
 
 /// The longest reason. The answer is saved with its actor.
 const REASON_BYTES_MAX: usize = 1_024;
@@ -77,6 +77,14 @@ impl GaveUp {
     pub(in crate::storage) fn of_answer(answer: &StoredState) -> Option<Self> {
         let data = (answer.data()).filter(|it| it.has_shape_of(&ARGUMENTS.own().layout))?;
         Result::<u8, Self>::decode_stored(&data.body()).ok()?.err()
+    }
+
+    /// Reads the answer of an effect for a method that takes all types. Returns `None` unless the
+    /// effect was given up.
+    #[doc(hidden)]
+    pub fn of_any(answer: &AnyValue) -> Option<Self> {
+        let layout = answer.layout().ok()?.into_arguments("answer");
+        Self::of_answer(&StoredState::with_layout(&layout, answer.archive()))
     }
 
     pub(in crate::storage) fn answer_for_dropped(unsent: &UnsentMessage) -> Option<StoredState> {

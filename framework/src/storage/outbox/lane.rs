@@ -47,6 +47,8 @@ pub(super) struct Lane {
     /// The effects up to this number are in doubt: an attempt may have carried them out, although
     /// no answer has come (F4).
     pub(super) doubted_up_to: u64,
+    /// The number of the last message in the batch that is under way, or 0.
+    pub(super) under_way_up_to: u64,
     /// The number of consecutive refusals of a release since `RELEASE_TIMEOUT` has passed.
     last_refusals: u8,
     /// The number of batches, since the last progress, during which the receiver's node was lost.
@@ -152,6 +154,7 @@ impl Lane {
         failure: Option<&BatchFailure>,
     ) -> Duration {
         let fault = failure.map(|it| it.fault);
+        self.under_way_up_to = 0;
         if confirmed > 0 {
             self.note_progress(now);
         }

@@ -15,6 +15,7 @@
 //! answers          the effects that have ended, until their answers are saved         (pure)
 //! items            the items that effects have reported                               (pure)
 //! cancel           ends the effects that their actor cancels                          (pure)
+//! withdraw         ends unwanted effects that surely have not happened                (pure)
 //! gave_up          the answer of an effect that has ended without success
 //! given_up         keeps such effects for the operator, if no method takes the answer (pure)
 //! index_change     keeps the outbox open until the indexes show the state             (pure)
@@ -31,7 +32,7 @@
 //! ```
 //! The rules D1 to D12 are in `docs/internals/durable-sends.md`. The receiver decides in
 //! [`receipts`](super::receipts), and `durable/once/` carries the attempts. The rules F1 to
-//! F15 are in `docs/internals/effects.md`, and `durable/effects/` runs the functions.
+//! F16 are in `docs/internals/effects.md`, and `durable/effects/` runs the functions.
 
 mod answers;
 mod attempt;
@@ -50,9 +51,12 @@ mod receivers;
 mod retries;
 mod room;
 mod shared;
+#[cfg(test)]
+mod tests;
 mod unsent;
 mod upgrade;
 mod waiting;
+mod withdraw;
 
 pub use self::attempt::DurableAttempt;
 pub(crate) use self::courier::Courier;

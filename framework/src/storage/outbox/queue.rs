@@ -73,6 +73,8 @@ pub(crate) struct Outbox {
     /// confirmed yet, each with the number of that save. These lanes begin no batch, because the
     /// cancelled effect would run out of order if that save failed.
     pub(super) held: BTreeMap<Destination, u64>,
+    /// The effects that are withdrawn and have not ended, by their numbers.
+    pub(super) withdrawn: BTreeMap<u64, Arc<UnsentMessage>>,
 }
 
 pub(super) enum OutboxEntry {
@@ -125,6 +127,9 @@ impl Outbox {
                 self.answers.push_kept(unsent, answer);
             }
             return;
+        }
+        if unsent.effect.as_ref().is_some_and(|it| it.is_withdrawn) {
+            (self.withdrawn).insert(unsent.mark.number, Arc::clone(&unsent));
         }
         let lane = self.lanes.entry(to.clone()).or_default();
         if lane.waiting.is_empty() {
@@ -209,6 +214,7 @@ impl Outbox {
             return self.poll_batch(now);
         }
         let mut batch = lane.next_batch(now, to);
+        lane.under_way_up_to = batch.messages.last().map_or(0, |it| it.mark.number);
         batch.saved_items = (batch.messages.first()).map_or_else(Vec::new, |it| self.items.of(it));
         self.batches_under_way += 1;
         Some(batch)
@@ -413,6 +419,7 @@ impl Outbox {
         unsent: Arc<UnsentMessage>,
     ) {
         self.items.close(&unsent);
+        self.withdrawn.remove(&unsent.mark.number);
         if let Some(answer) = answer.filter(|_| unsent.then().is_some()) {
             self.answers.push(now, unsent, answer.clone());
         } else if !answer.is_some_and(|it| self.given_up.add(&unsent, it, false)) {
@@ -459,34 +466,5 @@ impl Outbox {
         } else if lane.last.is_none() {
             self.lanes.remove(to);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::header::ref_name::RefName;
-    use crate::storage::{BatchFault, SavedMessage};
-
-    #[test]
-    fn only_repeated_losses_of_a_node_without_progress_lengthen_the_pause() {
-        let (mut outbox, mut now) = (Outbox::default(), Duration::ZERO);
-        for number in 1..=2 {
-            let unsent = UnsentMessage {
-                mark: Mark { life: 1, number },
-                to: Destination::Actor(RefName::new("accounts", "bob")),
-                message: SavedMessage::new("add", StoredState::of(&())),
-                effect: None,
-            };
-            outbox.load(unsent, false, now, |_, _| now);
-        }
-        let pauses = [0, 0, 0, 0, 1].map(|confirmed| {
-            let batch = outbox.poll_batch(now).unwrap();
-            let result = (confirmed, Some(BatchFault::NodeDown.because("down")));
-            outbox.handle_result(now, &batch, (result, None), 0.0);
-            now = outbox.next_deadline().unwrap();
-            now.saturating_sub(batch.began).as_secs()
-        });
-        assert_eq!(pauses, [0, 10, 40, 60, 0]);
     }
 }

@@ -29,6 +29,10 @@ pub(crate) trait Receivers: Send + Sync {
     /// Ends the attempt of an effect that is cancelled, unless other effects share it (F13).
     fn drop_attempt(&self, effect: Mark);
 
+    /// Returns whether all attempts of an effect have run under this lease, and have surely changed
+    /// nothing. If so, no attempt that is queued begins any more (F16).
+    fn take_harmless(&self, effect: Mark, lease: Option<&Lease>) -> bool;
+
     /// Returns whether an attempt runs for the outbox with this life.
     fn has_attempt(&self, life: u128) -> bool;
 }

@@ -3,8 +3,8 @@
 //! report its waiting work.
 
 use std::collections::BTreeMap;
-use std::sync::MutexGuard;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use tokio::sync::Notify;
@@ -20,7 +20,9 @@ use crate::mutations::ActorMutation;
 use crate::runtime::lock::Mutex;
 use crate::storage::entries::{SpaceKind, Spaces};
 use crate::storage::pauses::random_share;
-use crate::storage::{ActorEntries, BatchResult, SaveError, StateStore, StoredState, millis_of};
+use crate::storage::{
+    ActorEntries, AnyValue, BatchResult, SaveError, StateStore, StoredState, millis_of,
+};
 
 /// The shortest time between two reports of waiting work. Most work ends before it is reported.
 const REPORT_PAUSE: Duration = Duration::from_secs(1);
@@ -127,6 +129,13 @@ impl SharedOutbox {
         self.confirmed.notify_one();
         self.changed.notify_one();
         has_ended
+    }
+
+    /// See [`Outbox::withdraw`].
+    pub(crate) fn withdraw(&self, value: &AnyValue) -> Option<Arc<UnsentMessage>> {
+        let effect = self.lock().withdraw(value);
+        self.confirmed.notify_one();
+        effect
     }
 
     /// See [`Outbox::confirm`].

@@ -1,6 +1,6 @@
-//! [`UnsentMessage`]: a message or an effect in an outbox. Also the encoding of a *mark*, the highest
-//! message number that a receiver has handled from one *life* (the random id of an outbox). Pure
-//! code; times are in milliseconds.
+//! [`UnsentMessage`]: a message or an effect in an outbox. Also the encoding of a *mark*, the
+//! highest message number that a receiver has handled from one *life* (the random id of an outbox).
+//! Pure code; times are in milliseconds.
 //!
 //! ```text
 //! key             value
@@ -69,6 +69,8 @@ pub(crate) struct SavedEffect {
     pub(crate) then: Option<Callback>,
     /// The method that gets the items.
     pub(crate) items: Option<Callback>,
+    /// Whether the effect ends as soon as it is sure that it has not happened (F16).
+    pub(crate) is_withdrawn: bool,
     /// The answer of an effect that has already ended. It was saved in the effect's entry, because
     /// the record had no room to deliver it (F3).
     pub(crate) answer: Option<StoredState>,

@@ -111,7 +111,9 @@ impl Contents {
         }
         let answer = match then.form {
             AnswerForm::Typed => answer.clone(),
-            AnswerForm::Undecoded => StoredState::of(&AnyAnswer::of_effect(answer)),
+            AnswerForm::Undecoded | AnswerForm::WithChange => {
+                StoredState::of(&AnyAnswer::of_effect(answer))
+            }
         };
         let mut message = match then.value {
             None => SavedMessage::new(&then.method, answer),

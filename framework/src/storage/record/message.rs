@@ -64,6 +64,8 @@ pub(crate) enum AnswerForm {
     Typed = 0,
     /// An [`AnyAnswer`](crate::storage::AnyAnswer).
     Undecoded = 1,
+    /// The same, and it says whether the turn of a call has changed anything.
+    WithChange = 2,
 }
 
 impl SavedMessage {
@@ -110,7 +112,8 @@ impl SavedMessage {
             MessageKind::Call(callback) => callback.size(),
             MessageKind::Answer { value, .. } => value.as_deref().map_or(0, value_size),
         };
-        self.method.len() + self.arguments.bytes.len() + of_kind
+        let trace = self.trace.as_deref().map_or(0, SavedTrace::size);
+        self.method.len() + self.arguments.bytes.len() + of_kind + trace
     }
 
     /// Returns the arguments as the method takes them.
@@ -194,6 +197,7 @@ impl Callback {
             form: match input.array()? {
                 [0] => AnswerForm::Typed,
                 [1] => AnswerForm::Undecoded,
+                [2] => AnswerForm::WithChange,
                 _ => return None,
             },
             actor: input.option(take_name)?,

@@ -47,6 +47,10 @@ impl SavedTrace {
         (TraceParent { trace, span, flags }, self.state.as_deref())
     }
 
+    pub(super) fn size(&self) -> usize {
+        32 + self.state.as_ref().map_or(0, String::len)
+    }
+
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         out.extend(self.trace.to_le_bytes());
         out.extend(self.span.to_le_bytes());

@@ -20,6 +20,7 @@ mod rows;
 mod save_number;
 mod space_file;
 
+use std::any::Any;
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -41,7 +42,7 @@ pub(crate) type StoreClaim = Box<dyn Send + Sync>;
 
 /// Keeps the saved state of one actor. Implemented by [`MemoryStore`], by [`FileStore`], and by
 /// code that runs actors on several nodes.
-pub trait StateStore: Send + Sync + 'static {
+pub trait StateStore: Any + Send + Sync {
     /// Returns the state for an instance that starts, or after a failed save;
     /// `None` if there is none.
     fn load(&self) -> Storing<Option<StoredState>>;

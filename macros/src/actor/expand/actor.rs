@@ -193,12 +193,12 @@ fn kinds(actor: &Actor) -> TokenStream {
 /// Generates the `MethodKind` of a method.
 pub(super) fn kind(actor: &Actor, message: &Message) -> TokenStream {
     let (is_mut, may_stage) = (message.is_mut(), message.may_stage());
-    let stages = staging::stages(message);
+    let (stages, is_async) = (staging::stages(message), is_async(message));
     let (ty, mut needs_state) = (&actor.ty, quote!(false));
     if actor.may_need_state(message) {
         needs_state = quote!(<#ty as ::quorate::Actor>::HAS_CREATE);
     }
-    quote!(::quorate::__private::MethodKind { is_mut: #is_mut, may_stage: #may_stage, stages: #stages, needs_state: #needs_state })
+    quote!(::quorate::__private::MethodKind { is_mut: #is_mut, may_stage: #may_stage, stages: #stages, is_async: #is_async, needs_state: #needs_state })
 }
 
 pub(super) fn is_async(message: &Message) -> bool {

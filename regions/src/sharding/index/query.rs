@@ -39,9 +39,12 @@ struct UntypedQuery {
     range: IndexRange,
     limit: usize,
     after: Option<String>,
+    /// The only shard that is read, if not all are.
+    shard: Option<usize>,
 }
 
 /// One row of an [`Index`].
+#[quorate::message]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct IndexRow<K, V> {
@@ -91,6 +94,7 @@ impl<A: Actor> KeyedActors<A> {
             },
             limit: usize::MAX,
             after: None,
+            shard: None,
         };
         IndexQuery {
             query,
@@ -145,6 +149,13 @@ impl<K: TableKey, V: Storable> IndexQuery<K, V> {
     /// them may then be out of date.
     pub fn even_if_incomplete(mut self) -> Self {
         self.query.range.needs_complete = false;
+        self
+    }
+
+    /// Reads only the rows of one shard.
+    #[cfg(feature = "workflows")]
+    pub(crate) fn in_shard(mut self, shard: usize) -> Self {
+        self.query.shard = Some(shard);
         self
     }
 }
@@ -219,13 +230,19 @@ impl UntypedQuery {
             let unregistered = |why| IndexError::Unavailable(ReadError::Store(why));
             let (records, system) = self.source.map_err(unregistered)?;
             let (limit, records) = (self.limit.min(ROWS_MAX + 1), &records);
-            let mut merge = Merge::new(self.range, limit, records.holders().len());
+            let mut merge = Merge::new(
+                self.range,
+                limit,
+                self.shard.map_or(records.holders().len(), |_| 1),
+            );
             loop {
                 let pages = merge
                     .requests()
                     .into_iter()
                     .map(|(shard, range)| async move {
-                        let page = records.index_page(shard, &range).await;
+                        let page = records
+                            .index_page(self.shard.unwrap_or(shard), &range)
+                            .await;
                         let page = page.map_err(IndexError::Unavailable)?;
                         Ok((shard, page.ok_or(IndexError::Incomplete)?))
                     });

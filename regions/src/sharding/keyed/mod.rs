@@ -59,7 +59,11 @@ pub(crate) struct KeyedFactory {
     pub(crate) indexes: Vec<IndexFunction>,
     pub(crate) system: System,
     pub(crate) running: Arc<RunningActors>,
+    pub(crate) on_open: Option<ShardWork>,
 }
+
+/// Returns work that runs for as long as this node holds the shard with this number.
+pub(crate) type ShardWork = Box<dyn Fn(usize) -> Task<()> + Send + Sync>;
 
 impl ShardFactory for KeyedFactory {
     fn log(&self) -> Arc<SharedLog> {
@@ -85,6 +89,10 @@ impl ShardFactory for KeyedFactory {
         let state = record.state.clone()?;
         let view = caught(|| (self.spec)(key)).ok()?.state_view()?;
         view.of(&self.system, &stored(state))
+    }
+
+    fn background(&self, shard: usize) -> Option<Task<()>> {
+        self.on_open.as_ref().map(|work| work(shard))
     }
 
     fn create(

@@ -127,6 +127,11 @@ pub(crate) trait ShardFactory: Send + Sync + 'static {
         data: Arc<ShardData>,
     ) -> Arc<dyn HeldShard>;
 
+    /// Returns further work that runs while this node holds a shard.
+    fn background(&self, _shard: usize) -> Option<Task<()>> {
+        None
+    }
+
     /// Returns the lifetime in the spec of a key.
     fn lifetime(&self, _key: &str) -> Option<Duration> {
         None

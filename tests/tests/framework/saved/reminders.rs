@@ -346,7 +346,7 @@ async fn the_packed_bytes_never_change_and_those_of_later_releases_are_kept() {
     world.store.save(later(7, 1)).await.unwrap();
     assert_eq!(world.bell(&[]).await.count().await, Ok(8));
     assert_eq!(world.stored().await, later(8, 1));
-    world.store.save(later(7, 3)).await.unwrap();
+    world.store.save(later(7, 5)).await.unwrap();
     let refused = world.system.spawn(world.spec()).await.unwrap_err();
     assert!(refused.to_string().contains("later release"));
 }

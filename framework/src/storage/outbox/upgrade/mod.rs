@@ -108,6 +108,7 @@ pub(super) fn decode_entry(value: &[u8]) -> Option<UnsentMessage> {
         }),
         name: Some(attachment.effect_name).filter(|it| !it.is_empty()),
         items: attachment.callback,
+        is_withdrawn: false,
         answer: match input.0 {
             [] => None,
             _ => Some(owned(input.state()?)),

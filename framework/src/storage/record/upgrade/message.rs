@@ -67,7 +67,9 @@ impl NamedMessage {
             method.push(SEPARATOR);
             method += &hex::encode(attachment.encode());
         }
-        if let Some((trace, at)) = message.trace.as_ref().zip(arguments.prefix_bytes()) {
+        if let Some((trace, at)) = message.trace.as_ref().zip(arguments.prefix_bytes())
+            && !arguments.archive().starts_with(MAGIC)
+        {
             let mut block = MAGIC.to_vec();
             trace.put(&mut block);
             block.resize(block.len().next_multiple_of(16), 0);
@@ -94,8 +96,8 @@ impl NamedMessage {
     }
 
     /// Undoes [`with`](Self::with). A damaged attachment stays a part of the name.
-    pub(in crate::storage) fn into_parts(mut self) -> (SavedMessage, Option<Attachment>) {
-        let trace = self.take_trace().map(Box::new);
+    pub(in crate::storage) fn into_parts(self) -> (SavedMessage, Option<Attachment>) {
+        let trace = self.trace().map(Box::new);
         let parts = self.method.split_once(SEPARATOR);
         let parts = parts.and_then(|(name, digits)| Some((name, Attachment::decode(digits)?)));
         let (name, attachment) = parts.unzip();
@@ -103,15 +105,11 @@ impl NamedMessage {
         (SavedMessage { trace, ..message }, attachment)
     }
 
-    fn take_trace(&mut self) -> Option<SavedTrace> {
-        let at = self.arguments.prefix_bytes()?;
-        let rest = self.arguments.bytes.get(at..)?;
-        let mut input = PackedInput(rest.strip_prefix(MAGIC)?);
-        let trace = SavedTrace::take(&mut input)?;
-        let length = (rest.len() - input.0.len()).next_multiple_of(16);
-        let end = at + length.min(rest.len());
-        self.arguments.bytes.drain(at..end);
-        Some(trace)
+    /// The bytes stay in the arguments, because they may be a user's, which only look like a trace.
+    fn trace(&self) -> Option<SavedTrace> {
+        SavedTrace::take(&mut PackedInput(
+            self.arguments.archive().strip_prefix(MAGIC)?,
+        ))
     }
 }
 

@@ -139,7 +139,7 @@ impl World {
         let problems = self.node().cluster().status().await.unwrap().problems();
         problems
             .into_iter()
-            .find(|it| it.contains("quorate drop-message") && it.contains(words))
+            .find(|it| it.contains("`quorate messages` shows it") && it.contains(words))
     }
 
     async fn until_problem(&self, words: &'static str) -> String {
