@@ -176,6 +176,9 @@ pub(crate) struct NodeData {
     pub(crate) names: BTreeMap<String, ServedName>,
     /// The names for which the node's replica has saved data.
     pub(crate) stored: BTreeSet<String>,
+    /// Whether it writes records of format 7. A node of 0.1.4 does not say so.
+    #[serde(default)]
+    pub(crate) writes_typed_records: bool,
 }
 
 #[derive(Serialize, Deserialize)]

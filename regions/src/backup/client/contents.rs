@@ -6,6 +6,7 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
+use quorate::durable::StoredState;
 use quorate::host::{EntryContent, RecordFormat};
 
 use crate::backup::format::lines::Counts;
@@ -62,7 +63,7 @@ impl BackupContents {
         match item {
             BackupItem::Actor(actor) => {
                 let record = actor.state.clone().map(stored);
-                let format = record.as_ref().map(|it| it.record_format());
+                let format = record.as_ref().map(StoredState::record_format);
                 self.format = self.format.max(format.unwrap_or_default());
                 let reminders = record.map(|it| it.reminder_facts()).unwrap_or_default();
                 for it in reminders

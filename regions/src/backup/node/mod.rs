@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
 use metrics::{describe_gauge, gauge};
-use quorate::host::Mutex;
+use quorate::host::{Mutex, RecordFormat};
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
@@ -147,14 +147,17 @@ impl NodeBackups {
                 },
             );
         }
+        let replica = Self::replica(node)?;
+        let format = crate::upgrade::record_format(Some(replica.format_version()));
         let stored: Vec<_> =
-            Self::replica(node)?.read(|acceptor, _, _| acceptor.with_states().cloned().collect());
+            replica.read(|acceptor, _, _| acceptor.with_states().cloned().collect());
         let stored = stored.iter().map(|it| self.name_of(it)).collect();
         Ok(NodeData {
             regions,
             allows_restore: self.allows_restore,
             names,
             stored,
+            writes_typed_records: format == RecordFormat::Typed,
         })
     }
 

@@ -122,6 +122,7 @@ impl NodeBackups {
             );
         }
         for item in items {
+            super::upgrade::check_format(&item, data.state.format.get())?;
             match item {
                 BackupItem::Actor(it)
                     if name.kind.can_have(&it) && name.kind.shard_of(&it.key) == part.shard =>

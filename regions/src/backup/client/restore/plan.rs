@@ -133,7 +133,7 @@ impl RestorePlan {
             receivers,
         };
         plan.check_nodes(&survey)?;
-        upgrade::check_readable(plan.index.contents.format, &survey).await?;
+        upgrade::check_readable(plan.index.contents.format, &survey)?;
         let ended_confinements = plan.check_confinement(&holders.config)?;
         plan.check_places(&holders.config, &served, &namesakes)?;
         plan.check_epochs(printer)?;

@@ -151,13 +151,11 @@ pub(super) async fn ask_for_hold<T: DeserializeOwned>(
 }
 
 /// Refuses to restore records that a node of the cluster could not read.
-pub(super) async fn check_readable(
-    records: RecordFormat,
-    survey: &ClusterData,
-) -> Result<(), String> {
-    if records == RecordFormat::Typed && has_old_node(survey).await {
-        let why = "the backup has records of format 7, which the cluster's nodes of 0.1.4 cannot \
-                   read; upgrade all nodes first";
+pub(super) fn check_readable(records: RecordFormat, survey: &ClusterData) -> Result<(), String> {
+    let mut nodes = survey.answers();
+    if records == RecordFormat::Typed && !nodes.any(|(_, it)| it.writes_typed_records) {
+        let why = "the backup has records of format 7, and the cluster still writes format 6; \
+                   upgrade all nodes first";
         return Err(why.to_owned());
     }
     Ok(())

@@ -16,16 +16,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{Freeze, erased};
+use quorate::host::{Freeze, RecordFormat, erased};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::NodeBackups;
 use super::holding::busy_actor;
 use super::runs::{CommandRuns, MarkedSnapshot};
-use crate::backup::protocol::{BackupError, BusyActor, PAUSE_MAX, Part, PauseStep};
+use crate::backup::protocol::{BackupError, BackupItem, BusyActor, PAUSE_MAX, Part, PauseStep};
 use crate::hosting::{BackupSnapshot, HeldData};
 use crate::mutations::Mutation;
+use crate::persistence::stored;
 
 /// The time between two looks at the actors.
 const LOOK_INTERVAL: Duration = Duration::from_millis(2);
@@ -208,5 +209,21 @@ impl Drop for Pause {
         for it in &self.parts {
             it.data.lease.set_freeze(None);
         }
+    }
+}
+
+/// Refuses to restore a record that a node of 0.1.4 may still have to read. A command of 0.1.4
+/// does not check this.
+pub(super) fn check_format(item: &BackupItem, written: RecordFormat) -> Result<(), BackupError> {
+    match item {
+        BackupItem::Actor(actor)
+            if written == RecordFormat::Previous
+                && (actor.state.clone()).is_some_and(|it| stored(it).record_format() > written) =>
+        {
+            let why = "the backup has records of format 7, and the cluster still writes format 6; \
+                       upgrade all nodes first";
+            Err(BackupError::Refused(why.to_owned()))
+        }
+        _ => Ok(()),
     }
 }
