@@ -96,6 +96,11 @@ impl Wallet {
         sleep(Duration::from_millis(millis)).await;
     }
 
+    pub(super) async fn decline_after(&self, millis: u64) -> Result<(), String> {
+        sleep(Duration::from_millis(millis)).await;
+        Err("no".to_owned())
+    }
+
     pub(super) async fn try_outside(&self) -> bool {
         sleep(SECOND).await;
         false

@@ -1,5 +1,6 @@
 //! Undo and cancellation keep the books (Y7 to Y9, F16).
 
+use quorate::testing::SimulationError;
 use quorate_regions::prelude::*;
 use quorate_regions::workflows::{Stage, Steps, WorkflowOutcome};
 use tokio::time::{sleep, timeout};
@@ -95,24 +96,53 @@ pub(super) async fn cancel_during_last_step() -> crate::Outcome {
 }
 
 #[test]
-fn a_cancellation_that_has_waited_is_granted_if_the_step_fails_also_after_a_crash() {
+fn a_cancellation_that_has_waited_is_granted_if_the_step_fails() {
     run(async || {
-        let (cluster, script) = start(async |w| transfer(w, "declined").await).await?;
+        let (_cluster, script) = start(async |w| transfer(w, "declined").await).await?;
         sleep(SECOND).await;
         assert!(script.cancel().await??);
         assert_eq!(outcome(&script).await?, WorkflowOutcome::Cancelled);
         assert_eq!(acts(), "debit, undo debit");
-
-        let other = only(&cluster).workflows(SCRIPTS).get("b");
-        other.start(0).await??;
-        sleep(SECOND / 2).await;
-        assert!(other.cancel().timeout(SECOND / 2).await.is_err());
-        only(&cluster).kill().await;
-        only(&cluster).restart_with(program).await?;
-        let other = only(&cluster).workflows(SCRIPTS).get("b");
-        assert_eq!(outcome(&other).await?, WorkflowOutcome::Cancelled);
         Ok(())
     });
+}
+
+#[test]
+fn a_waiting_cancellation_survives_a_crash() {
+    run(async || {
+        let ending = cancel_and_crash(async |w| {
+            let _ = undoable(&w, "debit", 0).await;
+            let ann = w.keyed(WALLETS).get("ann");
+            w.call("credit", ann.decline_after(2_000)).await?;
+            Ok(String::new())
+        });
+        assert_eq!(ending.await?, WorkflowOutcome::Cancelled);
+        Ok(())
+    });
+}
+
+#[test]
+fn a_waiting_cancellation_is_refused_if_a_crash_leaves_the_step_in_doubt() {
+    run(async || {
+        let ending = cancel_and_crash(async |w| transfer(w, "declined").await).await?;
+        let WorkflowOutcome::Failed(why) = ending else {
+            panic!("{ending:?}");
+        };
+        assert!(why.contains("may have happened"), "{why}");
+        Ok(())
+    });
+}
+
+/// Kills the node while a cancellation waits for a step, and returns the workflow's outcome.
+async fn cancel_and_crash(
+    function: impl AsyncFn(Steps) -> Ending + Copy + 'static,
+) -> Result<WorkflowOutcome<String, String>, SimulationError> {
+    let (cluster, script) = start(function).await?;
+    sleep(SECOND / 2).await;
+    assert!(script.cancel().timeout(SECOND / 2).await.is_err());
+    only(&cluster).kill().await;
+    only(&cluster).restart_with(program).await?;
+    outcome(&only(&cluster).workflows(SCRIPTS).get("a")).await
 }
 
 #[test]
