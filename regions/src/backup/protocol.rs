@@ -176,7 +176,7 @@ pub(crate) struct NodeData {
     pub(crate) names: BTreeMap<String, ServedName>,
     /// The names for which the node's replica has saved data.
     pub(crate) stored: BTreeSet<String>,
-    /// Whether it writes records of format 7. A node of 0.1.4 does not say so.
+    /// Whether the node writes records of format 7. The answer of a node of 0.1.4 lacks this field.
     #[serde(default)]
     pub(crate) writes_typed_records: bool,
 }

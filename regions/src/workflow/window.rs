@@ -11,20 +11,20 @@ use std::time::Duration;
 const SIZE_MIN: usize = 4;
 const FIRST_SIZE: usize = 128;
 const SIZE_MAX: usize = 65_536;
-/// An answer is late after one and a half times the time of its method's fastest answer, and this
-/// much more. That allows for receivers in other regions.
+/// The allowance for receivers in other regions. An answer is late if it takes longer than this
+/// allowance plus 1.5 times the fastest answer of the same method.
 const SLACK: Duration = Duration::from_millis(250);
 /// The late answers in a row that prove a queue. Fewer may have waited for a fail-over.
 const LATE_ANSWERS_MIN: u32 = 4;
 /// The time after which a workflow without an answer no longer counts. Its receiver may be down.
 const COUNTS_FOR: Duration = Duration::from_secs(2);
-/// Within this time, the window at most doubles. Soon after a congestion, it grows by a quarter. A
+/// The time in which the window at most doubles, or grows by a quarter soon after a congestion. A
 /// queue shows only in later answers, so faster growth would overshoot.
 const GROWTH_PERIOD: Duration = Duration::from_millis(250);
 /// The time after which the fastest answer is measured anew, because a receiver may have moved.
 const FASTEST_LASTS: Duration = Duration::from_mins(5);
 
-/// A place in the window: the time until which it counts, and a number.
+/// A place in the window: the time until which its workflow counts, and a unique number.
 pub(super) type WindowPlace = (Duration, u64);
 
 pub(super) struct StartWindow {
