@@ -69,9 +69,9 @@ pub(crate) struct Outbox {
     pub(crate) items: SavedItems,
     /// The effects that were cancelled, until the courier has dropped their attempts.
     pub(super) cancelled: Vec<Mark>,
-    /// The lanes of ordered effects in which an effect was cancelled by a save that is not
-    /// confirmed yet, each with the number of that save. These lanes begin no batch, because the
-    /// cancelled effect would run out of order if that save failed.
+    /// The lanes in which an ordered effect was cancelled or withdrawn, each with the number of the
+    /// unconfirmed save that has this end, or `u64::MAX` before that save. These lanes begin no
+    /// batch, because the effect would run out of order if that save failed.
     pub(super) held: BTreeMap<Destination, u64>,
     /// The effects that are withdrawn and have not ended, by their numbers.
     pub(super) withdrawn: BTreeMap<u64, Arc<UnsentMessage>>,
@@ -390,6 +390,9 @@ impl Outbox {
             changes.push((key, flagged.is_some().then(Bytes::new)));
             self.unconfirmed
                 .extend(flagged.map(|it| (save, OutboxEntry::Flag(it))));
+        }
+        if !self.held.is_empty() && !self.has_unsaved_end() {
+            self.held.values_mut().for_each(|it| *it = save.min(*it));
         }
         changes
     }

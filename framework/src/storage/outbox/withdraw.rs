@@ -50,6 +50,9 @@ impl Outbox {
             });
             if may_end {
                 self.take_from_lanes(now, &|it| it.mark.number == number);
+                if effect.is_ordered_effect() {
+                    self.held.insert(effect.to.clone(), u64::MAX);
+                }
                 let answer = GaveUp::answer_for(&effect, crate::upgrade::CANCELLED, false);
                 self.end(now, answer.as_ref(), effect);
                 has_ended = true;
