@@ -39,6 +39,15 @@ struct Field {
     is_private: bool,
 }
 
+impl Tree {
+    /// Puts the required fields first, by their names. So the elements of a set are sorted alike in
+    /// all versions of their type.
+    fn record(variant: &str, mut fields: Vec<Field>) -> Self {
+        fields.sort_by(|a, b| (a.is_optional, &a.name).cmp(&(b.is_optional, &b.name)));
+        Self::Record(variant.to_owned(), fields)
+    }
+}
+
 impl Layout {
     /// Compares a value of this type with a `later` one. The fields with the paths in `ignored` may
     /// differ.
@@ -135,13 +144,13 @@ impl TreeReader<'_> {
                     let layout = Layout::parse(input.text(at + schema.offset)?)?;
                     tree(&layout, input.byte_list(at + archive.offset)?, false)?
                 }
-                fields => Tree::Record(String::new(), self.fields(fields, at)?),
+                fields => Tree::record("", self.fields(fields, at)?),
             },
             (Structure::Union(variants), _) => {
                 let tag = input.tag(at)?;
                 let variant = variants.iter().find(|it| it.tag == tag);
                 let variant = variant.ok_or_else(damaged)?;
-                Tree::Record(variant.name.clone(), self.fields(&variant.fields, at)?)
+                Tree::record(&variant.name, self.fields(&variant.fields, at)?)
             }
             // The name of a ref begins with its cluster, which a restore may change.
             _ if layout.is_ref() => {
