@@ -54,6 +54,7 @@ impl<'a> BackupPlan<'a> {
             exact: !arguments.any_moment,
             ..header(config, &regions, names, arguments.selection.key_set())
         };
+        let header = super::upgrade::for_way_back(header, &survey);
         check_replaced(&arguments.file, &header, &all)?;
         Ok(Self {
             holders,

@@ -20,10 +20,8 @@ use crate::config::{Config, Confinement};
 use crate::lease::State;
 use crate::records::WallTime;
 
-pub(crate) const VERSION: u32 = 1;
-/// The version of a backup that contains a confined place. It makes earlier releases refuse the
-/// file, because they would restore the place in any region.
-pub(crate) const CONFINED_VERSION: u32 = 2;
+/// The version of a new backup. The earlier ones have the same lines.
+pub(crate) const VERSION: u32 = 3;
 
 /// The first bytes of a backup, in every version.
 pub(crate) const MAGIC: &[u8] = br#"{"quorate_backup":"#;
@@ -55,7 +53,6 @@ impl FileHeader {
         for (name, it) in config.confined() {
             if self.names.contains_key(name) {
                 self.confined.insert(name.clone(), it.confinement.clone());
-                self.quorate_backup = CONFINED_VERSION;
             }
         }
         self

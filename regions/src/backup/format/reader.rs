@@ -12,9 +12,7 @@ use quorate::host::EntryReader;
 use ring::digest::{Context, SHA256};
 
 use super::backup_file::BLOCK_BYTES;
-use super::lines::{
-    CONFINED_VERSION, Counts, FileHeader, LINE_BYTES_MAX, Line, MAGIC, VERSION, checksum_line,
-};
+use super::lines::{Counts, FileHeader, LINE_BYTES_MAX, Line, MAGIC, VERSION, checksum_line};
 use super::{BackupFile, SealedFile, is_standard};
 use crate::backup::protocol::{BackupItem, NameKind, Part};
 use crate::lease::STATE_BYTES_MAX;
@@ -91,7 +89,7 @@ impl<R: Read> BackupReader<R> {
         };
         first?;
         let has = |version| rest.starts_with(format!("{version},").as_bytes());
-        if !has(VERSION) && !has(CONFINED_VERSION) {
+        if !(1..=VERSION).any(has) {
             return Err(
                 "the backup is of a later release of Quorate, or its first line is damaged"
                     .to_owned(),

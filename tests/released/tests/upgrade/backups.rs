@@ -18,6 +18,9 @@ async fn a_backup_of_one_moment_is_taken_and_restored_in_the_middle_of_an_upgrad
     let file = dir.path().join("shop.jsonl").display().to_string();
     let taken = nodes[0].command(&format!("backup {file}")).await;
     assert!(taken.contains("the backup is complete"), "{taken}");
+    let text = std::fs::read_to_string(&file).expect("the backup");
+    let is_for_both = text.starts_with(r#"{"quorate_backup":1,"#);
+    assert!(is_for_both, "the command of 0.1.4 would refuse it");
     let verified = nodes[0].command(&format!("verify {file}")).await;
     assert!(verified.contains("are of one moment"), "{verified}");
     all_work(&mut nodes).await;

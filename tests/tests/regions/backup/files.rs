@@ -26,7 +26,7 @@ pub(super) fn refused_files(backup: &str) -> Vec<(Vec<u8>, &'static str)> {
         ("age-encryption.org/v1\n".into(), "encrypted with age"),
         (utf_16(u16::to_le_bytes), "in UTF-16"),
         (utf_16(u16::to_be_bytes), "in UTF-16"),
-        (backup.replacen(":1,", ":12,", 1).into(), "a later release"),
+        (backup.replacen(':', ":1", 1).into(), "a later release"),
         (
             backup
                 .replacen("\"cluster\":\"", "\"cluster\":\"x", 1)

@@ -118,8 +118,9 @@ impl RestorePlan {
         let names = targets
             .iter()
             .map(|(old, new)| (new.clone(), header.names[old]));
+        let scope = take::header(&holders.config, &regions, names.collect(), keys);
         let mut plan = Self {
-            scope: take::header(&holders.config, &regions, names.collect(), keys),
+            scope: upgrade::for_way_back(scope, &survey),
             is_paused: targets.values().all(|it| runner(&survey, it).is_none()),
             keeps_messages: false,
             replaced: 0,

@@ -152,13 +152,25 @@ pub(super) async fn ask_for_hold<T: DeserializeOwned>(
 
 /// Refuses to restore records that a node of the cluster could not read.
 pub(super) fn check_readable(records: RecordFormat, survey: &ClusterData) -> Result<(), String> {
-    let mut nodes = survey.answers();
-    if records == RecordFormat::Typed && !nodes.any(|(_, it)| it.writes_typed_records) {
+    if records == RecordFormat::Typed && !has_format_7(survey) {
         let why = "the backup has records of format 7, and the cluster still writes format 6; \
                    upgrade all nodes first";
         return Err(why.to_owned());
     }
     Ok(())
+}
+
+/// Gives the backup of a cluster with format 6 a version that the command of 0.1.4 accepts. That
+/// version is 2 with a confined place, which still older commands would restore in any region.
+pub(super) fn for_way_back(mut header: FileHeader, survey: &ClusterData) -> FileHeader {
+    if !has_format_7(survey) {
+        header.quorate_backup = if header.confined.is_empty() { 1 } else { 2 };
+    }
+    header
+}
+
+fn has_format_7(survey: &ClusterData) -> bool {
+    survey.answers().any(|(_, it)| it.writes_typed_records)
 }
 
 async fn has_old_node(survey: &ClusterData) -> bool {
