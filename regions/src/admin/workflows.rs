@@ -51,6 +51,9 @@ pub(crate) struct JsonWorkflow {
     pub(crate) ended_at: u64,
     pub(crate) open_steps: Vec<String>,
     pub(crate) problem: Option<String>,
+    /// The beginning of the JSON of its error.
+    #[serde(default)]
+    pub(crate) failure: String,
 }
 
 /// One entry of a history.
@@ -174,17 +177,32 @@ pub(super) mod answers {
             }
             WorkflowRequest::Cancel { id } => {
                 let reply = actors.get(&id).cancel().timeout(CALL_TIMEOUT).await;
-                if reply.is_err()
+                if matches!(reply, Err(_) | Ok(Ok(false)))
                     && let Ok(Some(summary)) = actors.saved::<Summary>(&id).await
-                    && summary.awaits_cancel
+                    && let Some(why) = why_not_cancelled(&summary, reply.is_ok())
                 {
-                    let why = "the request is saved, and waits for a step that cannot be undone; \
-                               it is granted if that step fails";
                     return Err((CONFLICT, why.to_owned()));
                 }
                 json(&reply.map_err(|it| no_answer(&it))?.map_err(refused)?)
             }
         }
+    }
+
+    fn why_not_cancelled(summary: &Summary, has_answered: bool) -> Option<&'static str> {
+        let why = if summary.awaits_cancel {
+            "the request is saved, and waits for a step that cannot be undone; it is granted if \
+             that step fails"
+        } else if !has_answered {
+            return None;
+        } else if summary.stage.has_ended() {
+            "the workflow has ended"
+        } else if summary.is_committed {
+            "the workflow is past its point of no return; --force cancels it, and leaves the steps \
+             before its commit"
+        } else {
+            "the workflow refuses cancellations by now; --force cancels it all the same"
+        };
+        Some(why)
     }
 
     fn ended(actors: &Actors, ending: Ending, (since, until): Period) -> IndexQuery<(u8, u64), ()> {
@@ -253,6 +271,7 @@ pub(super) mod answers {
                 ended_at: summary.ended_at.max(summary.started_at),
                 open_steps: summary.open_steps,
                 problem: summary.stall.map(|it| it.0),
+                failure: summary.failure,
             })
         });
         json(&try_join_all(described).await?)

@@ -100,7 +100,13 @@ impl WorkflowChoice {
                     .map(|(word, count)| [word, count.to_string()]);
                 printer.table(["STAGE", "WORKFLOWS"], &rows.collect::<Vec<_>>());
             }
-            (None, _) => self.print_list(printer, &self.list(ask).await?),
+            (None, _) => {
+                let all = self.list(ask).await?;
+                if !all.is_empty() {
+                    self.print_list(printer, &all);
+                }
+                self.print_rest(printer, &all);
+            }
         }
         Ok(Exit::Well)
     }
@@ -227,26 +233,26 @@ impl WorkflowChoice {
     }
 
     fn print_list(&self, printer: &mut Printer<'_>, all: &[JsonWorkflow]) {
-        let has_ended = !self.endings().is_empty();
-        let rows = all.iter().take(self.limit).map(|it| {
-            let last = match &it.problem {
-                _ if has_ended => time(it.ended_at),
-                Some(problem) => printable(problem),
-                None => printable(&it.open_steps.join(", ")),
-            };
-            [
-                printable(&it.id),
-                it.stage.clone(),
-                time(it.started_at),
-                last,
-            ]
-        });
-        let rows: Vec<_> = rows.collect();
-        if !rows.is_empty() {
-            let last = if has_ended { "ENDED" } else { "STEPS" };
-            printer.table(["ID", "STAGE", "STARTED", last], &rows);
+        let shown = all.iter().take(self.limit);
+        let row = |it: &JsonWorkflow, last| {
+            let (id, stage) = (printable(&it.id), it.stage.clone());
+            [id, stage, time(it.started_at), last]
+        };
+        if self.failed {
+            let rows = shown.map(|it| {
+                let [id, stage, started, ended] = row(it, time(it.ended_at));
+                [id, stage, started, ended, printable_json(&it.failure)]
+            });
+            let titles = ["ID", "STAGE", "STARTED", "ENDED", "ERROR"];
+            printer.table(titles, &Vec::from_iter(rows));
+        } else if self.endings().is_empty() {
+            let steps = |it: &JsonWorkflow| it.problem.clone().unwrap_or(it.open_steps.join(", "));
+            let rows = shown.map(|it| row(it, printable(&steps(it))));
+            printer.table(["ID", "STAGE", "STARTED", "STEPS"], &Vec::from_iter(rows));
+        } else {
+            let rows = shown.map(|it| row(it, time(it.ended_at)));
+            printer.table(["ID", "STAGE", "STARTED", "ENDED"], &Vec::from_iter(rows));
         }
-        self.print_rest(printer, all);
     }
 
     /// Says if there is no such workflow, or if there are more than the limit.

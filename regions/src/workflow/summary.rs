@@ -31,7 +31,7 @@ pub struct Summary {
     /// Whether a request to cancel is granted.
     pub(crate) is_cancelled: bool,
     /// Whether the function has committed or succeeded, so that a cancellation is refused.
-    pub(super) is_committed: bool,
+    pub(crate) is_committed: bool,
     pub(super) refused: Vec<RefusedStep>,
     /// The name of the only reminder.
     pub(super) reminder: String,
@@ -39,6 +39,9 @@ pub struct Summary {
     /// The time of the end, or 0 if that is not known.
     #[ignorable]
     pub(crate) ended_at: u64,
+    /// The beginning of the JSON of the function's error, after a failure.
+    #[ignorable]
+    pub(crate) failure: String,
     /// The number of entries at the end of the history that only stalled replays have seen.
     #[ignorable]
     pub(super) unreplayed: u64,

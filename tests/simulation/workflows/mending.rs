@@ -43,6 +43,9 @@ fn a_failure_after_the_commit_is_named_until_the_workflow_is_resumed_at_its_fail
         );
         let list = command(node, "workflows scripts --failed").await;
         assert!(list.contains("failed after commit"), "{list}");
+        assert!(list.contains("not enough"), "{list}");
+        let text = refusal(node, "workflows scripts a --cancel").await;
+        assert!(text.contains("the workflow has ended"), "{text}");
 
         node.keyed(WALLETS).get("ann").credit(301).await?;
         let text = command(node, "workflows scripts a --resume").await;

@@ -87,6 +87,7 @@ impl WorkflowActor {
         }
         let summary = &mut self.summary;
         (summary.is_over, summary.is_dismissed, summary.ended_at) = (false, false, 0);
+        summary.failure.clear();
         self.write_added(Cause::Event, cx);
         Ok(self.progress(&format!("runs its step {step:?} again")))
     }

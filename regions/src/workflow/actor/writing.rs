@@ -19,6 +19,7 @@ use crate::workflow::metrics;
 use crate::workflow::plan::WritePlan;
 use crate::workflow::replay::Replay;
 use crate::workflow::rules::{Accepts, ReplayRules};
+use crate::workflow::shown::json;
 use crate::workflow::summary::Stage;
 use crate::workflow::upgrade::is_upgraded;
 use crate::workflow::work::{StepWork, without_cluster};
@@ -260,6 +261,9 @@ impl WorkflowActor {
             metrics::signal_left(kind, id, signal, "the workflow has ended");
         }
         self.summary.ended_at = now;
+        if let Some(HistoryEvent::Failed { error }) = self.history.last().map(|it| &it.event) {
+            self.summary.failure = shortened(json(error));
+        }
         self.deletion_time()
     }
 
