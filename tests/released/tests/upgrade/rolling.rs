@@ -36,6 +36,13 @@ async fn effects_indexes_and_durable_calls_go_on_through_an_upgrade_and_back() {
     upgrade_and_go_back("released_shop", start, all_work).await;
 }
 
+#[tokio::test]
+#[ignore = "needs nodes of 0.1.4: .ci/run upgrade"]
+async fn open_workflows_end_rightly_through_an_upgrade_and_back() {
+    let start = |dir: &Path, number, old: &str| Node::new(dir, &THREE_REGIONS, number, old);
+    upgrade_and_go_back("released_orders", start, all_work).await;
+}
+
 /// The region has a voter, a learner, and a node without records.
 #[tokio::test]
 #[ignore = "needs nodes of 0.1.4: .ci/run upgrade"]
