@@ -7,6 +7,7 @@
 //! - `crawl`, `flood`: more keys than fit into memory, and more calls than can be answered.
 //! - `index`: the fill of an index, and its pages.
 //! - `workflows`: many short workflows, and the last event of a long one.
+//! - `workflow_flood`: more starts of workflows than can be finished.
 //! - `archive`: the drills and the costs of an archive in S3.
 //!
 //! `benches/README.md` has the method and the figures.
@@ -20,6 +21,7 @@ mod flood;
 mod index;
 mod node;
 mod peers;
+mod workflow_flood;
 mod workflows;
 
 use std::path::Path;
@@ -42,6 +44,7 @@ const USAGE: &str = "usage: saves MODE
   crawl KEYS [MIB]         reads each key once, on a node with at most so much memory
   index KEYS               adds an index to so many keys, and reads pages
   workflows                many short workflows on one node, and some long ones
+  workflow-flood           ten times as many starts as three regions can finish
   archive-drills WEED      loses nine nodes, and undoes a bad deploy, with this SeaweedFS as S3
   archive-cost WEED        three voters with an archive, beside three without
   archive-scale WEED KEYS  the gap of a crash, a key's history, and the memory of the commands
@@ -87,6 +90,7 @@ async fn drive(arguments: &[&str]) -> Outcome {
         ["etcd", program] => beside_etcd(dir, program).await,
         ["nodes"] => with_further_nodes(dir).await,
         ["workflows"] => workflows::run(dir).await,
+        ["workflow-flood"] => workflow_flood::run(dir).await,
         ["archive-drills", weed] => archive::drills(dir, weed).await,
         ["archive-cost", weed] => archive::cost(dir, weed).await,
         ["archive-scale", weed, keys] => archive::scale(dir, weed, keys.parse()?).await,

@@ -12,18 +12,20 @@ use super::cost::call_all;
 use crate::Outcome;
 use crate::figures::{figure, time, whole};
 
-static COUNTERS: Name<Counter> = Name::new("counters");
+pub(super) static COUNTERS: Name<Counter> = Name::new("counters");
 static END: Signal<()> = Signal::new("end");
 /// Takes the number of its calls, and whether it waits for a signal after them.
 static CHAINS: Workflow<(u32, bool), u32> = Workflow::new("chains").signals(&[&END]);
+/// Calls two of a hundred counters, which its input chooses.
+pub(super) static TRANSFERS: Workflow<u64> = Workflow::new("transfers");
 
 const SHORT_CHAINS: u64 = 10_000;
 const LONG_CHAINS: u64 = 20;
-const CALLERS: u64 = 64;
+pub(super) const CALLERS: u64 = 64;
 const COLUMN: &str = "Result";
 
 #[actor]
-struct Counter(#[autosaved] u64);
+pub(super) struct Counter(#[autosaved] u64);
 
 #[actor]
 impl Counter {
@@ -44,9 +46,21 @@ async fn chain(w: Steps, (calls, waits): (u32, bool)) -> Result<u32, String> {
     Ok(calls)
 }
 
+async fn transfer(w: Steps, number: u64) -> Result<(), String> {
+    for (step, number) in [("from", number), ("to", 7 * number + 1)] {
+        let counter = w.keyed(COUNTERS).get(&participant(number));
+        w.call(step, counter.add()).await;
+    }
+    Ok(())
+}
+
+pub(super) fn participant(number: u64) -> String {
+    format!("participant {}", number % 100)
+}
+
 pub(super) fn register(node: ClusterBuilder) -> ClusterBuilder {
     let node = node.keyed(COUNTERS, |_| Counter::spec());
-    node.workflow(CHAINS, chain)
+    node.workflow(CHAINS, chain).workflow(TRANSFERS, transfer)
 }
 
 pub(super) async fn run(dir: &Path) -> Outcome {
