@@ -335,6 +335,11 @@ pub enum Mutation {
     RecallsNothing,
     /// A cancellation does not wait for a step that cannot be undone (breaks Y9).
     CancelsDuringStep,
+    /// A child is cancelled with its parent, although it has a step that cannot be undone (breaks
+    /// Y9).
+    CancelsHalfDoneChild,
+    /// A commit is not saved, so a function without it undoes the steps before it (breaks Y9).
+    ForgetsCommit,
     /// After a rollback, a function goes on although it may repeat a guarded step (breaks Y11).
     LeavesEachSection,
     /// The id of a deleted workflow can be started again at once (breaks Y12).

@@ -169,7 +169,8 @@ impl WorkflowChoice {
         ask: AskNode<'_>,
     ) -> Result<(), String> {
         let workflow = format!("the workflow {id:?} of {}", self.name);
-        let deed: String = read(&ask(WorkflowRequest::Mend { id, order }).await?)?;
+        let answer = ask(WorkflowRequest::Mend { id, order }).await;
+        let deed: String = read(&answer.map_err(|why| printable(&why))?)?;
         printer.good(format_args!("{workflow} {}", printable(&deed)));
         Ok(())
     }

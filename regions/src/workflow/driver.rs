@@ -236,8 +236,11 @@ impl Futures {
             (self.function, self.end) = (None, Some(HistoryEvent::Cancelled));
             return Ok(true);
         }
-        if next.is_some_and(|(_, it)| replay.awaits_cancel && replay.is_recalled_child(it)) {
-            return Ok(false);
+        if let Some((_, step)) = next {
+            if replay.awaits_cancel && replay.is_recalled_child(step) {
+                return Ok(false);
+            }
+            replay.check_cancelled_child(step)?;
         }
         let rival = next.map(|(end, _)| end);
         let woken = if let Some((index, answer)) = replay.first_due(rival) {
@@ -266,7 +269,7 @@ impl Futures {
 fn next_compensation(run: &Run) -> Option<LocalTask> {
     let undo = &mut run.tasks.borrow_mut().undo;
     if Mutation::UndoesForwards.is_planted() && !undo.is_empty() {
-        return Some(undo.remove(0));
+        return Some(undo.remove(0).1);
     }
-    undo.pop()
+    undo.pop().map(|it| it.1)
 }

@@ -163,13 +163,13 @@ impl<I: Storable, O: Storable, E: Storable> WorkflowRef<I, O, E> {
         })
     }
 
-    /// Returns the requests by which a parent starts and cancels this workflow.
+    /// Returns the work by which a parent starts this workflow.
     pub(super) fn as_child(&self, input: &I) -> Result<ChildWork, String> {
         let encoded = encode(input).map_err(|why| format!("its input {why}"))?;
         let stored = StoredState::try_of(input).map_err(|it| it.to_string())?;
         Ok(ChildWork {
             start: EncodedMessage::of(self.actor.start_child(encoded)),
-            cancel: Some(EncodedMessage::of(self.actor.cancel_child())),
+            actor: self.actor.clone(),
             input: (I::STORED_SCHEMA, stored),
         })
     }

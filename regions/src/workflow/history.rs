@@ -54,6 +54,11 @@ pub enum HistoryEvent {
     Cancelled,
     /// An operator has cancelled the workflow after its commit.
     CancelForced,
+    /// The function has committed, and so discarded the compensations of these steps. Steps count
+    /// from 0, in the order of their beginnings.
+    Committed {
+        discarded: Vec<u64>,
+    },
     /// Something other than its beginning or its end has happened to a step.
     Noted {
         step: String,
@@ -82,6 +87,10 @@ pub enum StepNote {
     Left,
     /// An operator has skipped the step's compensation.
     UndoSkipped,
+    /// The child has failed or is cancelled, and steps of it stay.
+    HalfDone,
+    /// An operator lets the function see that this child is cancelled.
+    OutcomeAccepted,
 }
 
 /// Identifies a step by the start time of its workflow and by the step's name. The start time

@@ -4,9 +4,10 @@
 use std::collections::BTreeSet;
 use std::task::Waker;
 
+use quorate::ActorRef;
 use quorate::durable::GaveUp;
-use quorate::host::EncodedMessage;
 
+use super::WorkflowActor;
 use super::history::{SavedUndo, StepAnswer, StepKind, StepNote, UndoPlan};
 use super::work::StepWork;
 
@@ -34,6 +35,11 @@ pub(super) struct KnownStep {
     /// Whether the function need not reach the step.
     pub(super) is_left: bool,
     pub(super) is_undo_skipped: bool,
+    /// Whether a saved commit has discarded the step's compensation.
+    pub(super) is_undo_discarded: bool,
+    /// Whether the step is a child that has not succeeded, although steps of it stay.
+    pub(super) is_half_done: bool,
+    pub(super) is_outcome_accepted: bool,
     /// Whether the workflow has asked to end the step early.
     pub(super) is_recalled: bool,
     /// Whether the step was withdrawn or resumed, and has not been repeated since.
@@ -50,8 +56,7 @@ pub(super) struct KnownStep {
     pub(super) unsent: Option<StepWork>,
     /// The compensation that fits `unsent`, if its arguments may differ from the saved ones.
     pub(super) new_undo: Option<SavedUndo>,
-    /// The request that cancels a child.
-    pub(super) cancel: Option<EncodedMessage>,
+    pub(super) child: Option<ActorRef<WorkflowActor>>,
     /// The indexes in the history of the signals that a wait takes, unless it takes any.
     pub(super) choice: Option<Vec<usize>>,
 }
@@ -70,6 +75,9 @@ impl KnownStep {
             undo_entry: beginning,
             is_left: false,
             is_undo_skipped: false,
+            is_undo_discarded: false,
+            is_half_done: false,
+            is_outcome_accepted: false,
             is_recalled: false,
             is_reopened: false,
             is_reached: false,
@@ -78,7 +86,7 @@ impl KnownStep {
             waker: None,
             unsent: matches!(kind, StepKind::Read).then_some(StepWork::Nothing),
             new_undo: None,
-            cancel: None,
+            child: None,
             choice: None,
         }
     }
@@ -100,7 +108,21 @@ impl KnownStep {
     }
 
     pub(super) fn has_undo(&self) -> bool {
-        matches!(self.undo, Some(UndoPlan::Single | UndoPlan::Closure)) && !self.is_undo_skipped
+        matches!(self.undo, Some(UndoPlan::Single | UndoPlan::Closure)) && !self.has_lost_undo()
+    }
+
+    pub(super) fn has_lost_undo(&self) -> bool {
+        self.is_undo_skipped || self.is_undo_discarded
+    }
+
+    /// Returns whether the changes of this step stay if the workflow is undone, although they
+    /// should not.
+    pub(super) fn stays(&self) -> bool {
+        let is_undone = self.has_undo() && !self.is_half_done;
+        self.undoes.is_none()
+            && self.kind.awaits_work()
+            && self.undo.is_some_and(|it| it != UndoPlan::NotNeeded)
+            && !is_undone
     }
 
     /// Returns whether the step's compensation would run after this answer (Y8).
@@ -124,11 +146,14 @@ pub(super) fn take_note(steps: &mut [KnownStep], index: usize, (at, note): (usiz
         StepNote::Withdrawn | StepNote::Resumed => {
             (step.end, step.unsent) = (None, Some(StepWork::Nothing));
             (step.is_reopened, step.is_recalled) = (true, false);
+            (step.is_half_done, step.is_outcome_accepted) = (false, false);
         }
         StepNote::Repeated => (step.unsent, step.is_reopened) = (None, false),
         StepNote::Accepted(_) => step.accepted.push(at),
         StepNote::NewUndo(_) => step.undo_entry = at,
         StepNote::Left => step.is_left = true,
+        StepNote::HalfDone => step.is_half_done = true,
+        StepNote::OutcomeAccepted => step.is_outcome_accepted = true,
         StepNote::UndoSkipped => {
             step.is_undo_skipped = true;
             // A step of a compensation may have a compensation of its own.

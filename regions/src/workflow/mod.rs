@@ -23,7 +23,7 @@
 //! json_calls    the same requests with JSON, for the command and the gateway
 //! upgrade       the histories of format 6
 //! ```
-//! The rules Y1 to Y15 are in `docs/internals/workflows.md`.
+//! The rules Y1 to Y16 are in `docs/internals/workflows.md`.
 
 mod actor;
 mod admission;

@@ -3,8 +3,10 @@
 
 use std::mem::take;
 
+use quorate::ActorRef;
 use quorate::host::EncodedMessage;
 
+use super::WorkflowActor;
 use super::history::{HistoryEvent, StepKind, StepNote};
 use super::known_step::KnownStep;
 use super::replay::Replay;
@@ -50,6 +52,8 @@ pub(super) struct WritePlan {
     pub(super) due: Option<u64>,
     /// The oldest call without a reply, and the time of its beginning.
     pub(super) oldest_call: Option<(String, u64)>,
+    /// The children that are under way, with their steps and the times of their beginnings.
+    pub(super) children: Vec<(String, u64, ActorRef<WorkflowActor>)>,
     /// The name of each signal that a workflow has not taken by its end.
     pub(super) left_signals: Vec<String>,
 }
@@ -111,6 +115,9 @@ impl WritePlan {
                 .collect(),
             due: due.chain(replay.is_paused.then_some(replay.now)).min(),
             oldest_call: calls.next().map(|it| (it.name.clone(), it.began_at)),
+            children: (open.clone().filter(|it| it.is_under_way()))
+                .filter_map(|it| Some((it.name.clone(), it.began_at, it.child.clone()?)))
+                .collect(),
             left_signals: (left.flat_map(|(name, all)| all.iter().map(|_| name.clone()))).collect(),
         };
         if let Some(end) = end {
@@ -159,17 +166,25 @@ fn recall(replay: &mut Replay, rules: ReplayRules<'_>) -> Vec<(String, Option<En
     }
     let awaited = rules.awaits_cancel.then(|| replay.irreversible_steps());
     let (awaited, mut recalled, mut bytes) = (awaited.unwrap_or_default(), Vec::new(), 0);
+    // Unlike an effect, a child cannot begin again after a refusal, so its recall comes last.
+    let mut awaited_steps = awaited.iter().map(|it| &replay.steps[*it]);
+    let awaits_others = awaited_steps.any(|it| it.is_under_way() && it.child.is_none());
     for index in 0..replay.steps.len() {
-        let step = &mut replay.steps[index];
-        let is_unwanted = step.is_dropped || step.is_undo_skipped || awaited.contains(&index);
-        let can_end = matches!(step.kind, StepKind::Effect { .. }) || step.cancel.is_some();
+        let step = &replay.steps[index];
+        let is_awaited = awaited.contains(&index) && !(step.child.is_some() && awaits_others);
+        let is_unwanted = step.is_dropped || step.is_undo_skipped || is_awaited;
+        let can_end = matches!(step.kind, StepKind::Effect { .. }) || step.child.is_some();
         if is_unwanted && can_end && step.is_under_way() && !step.is_recalled {
             if bytes >= RECALLED_BYTES_MAX {
                 replay.is_paused = true;
                 break;
             }
             bytes += replay.history[step.beginning].event.size() + RECALL_BYTES;
-            recalled.push((step.name.clone(), step.cancel.take()));
+            let undoes = is_awaited || (replay.cancel.is_some() && step.has_undo());
+            let undoes = undoes && !Mutation::CancelsHalfDoneChild.is_planted();
+            let cancel =
+                (step.child.as_ref()).map(|it| EncodedMessage::of(it.cancel_child(undoes)));
+            recalled.push((step.name.clone(), cancel));
             replay.note(index, StepNote::Recalled);
         }
     }

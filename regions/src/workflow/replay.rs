@@ -42,6 +42,7 @@ pub(super) struct Replay {
     pub(super) is_upgraded: bool,
     pub(super) accepts: Accepts,
     pub(super) awaits_cancel: bool,
+    pub(super) parent_undoes: bool,
     pub(super) history: Vec<Entry>,
     /// The indexes of the entries that have come from outside, and that no saved run has seen.
     unreplayed: std::ops::Range<usize>,
@@ -85,6 +86,7 @@ impl Replay {
             is_upgraded: rules.is_upgraded,
             accepts: rules.accepts,
             awaits_cancel: rules.awaits_cancel,
+            parent_undoes: rules.parent_undoes,
             unreplayed: history.len().saturating_sub(unreplayed)..history.len(),
             history,
             ..Self::default()
@@ -155,7 +157,13 @@ impl Replay {
         self.cancel.is_some() && self.undoing.is_none() && !self.is_saved(name)
     }
 
-    pub(super) fn commit(&mut self) {
+    /// Notes a commit, which discards the compensations of these steps. It is saved, because it
+    /// must also hold for a function that lacks it (Y9).
+    pub(super) fn commit(&mut self, discarded: Vec<u64>) {
+        let is_new = !self.is_committed || !discarded.is_empty();
+        if is_new && self.is_upgraded && !Mutation::ForgetsCommit.is_planted() {
+            self.add(HistoryEvent::Committed { discarded });
+        }
         self.is_committed = !Mutation::CancelsAfterCommit.is_planted();
         self.committed_steps = self.steps.iter().rposition(|it| it.is_reached).unwrap_or(0);
     }
@@ -165,7 +173,7 @@ impl Replay {
         &mut self,
         name: &str,
         kind: StepKind,
-        mut work: StepWork,
+        work: StepWork,
         options: &mut StepOptions,
     ) -> Result<usize, String> {
         let saved = self.by_name.get(name).copied();
@@ -180,8 +188,8 @@ impl Replay {
         (step.is_reached, step.is_reached_early) = (true, is_early);
         let may_differ = !(options.may_change.is_empty() && step.accepted.is_empty());
         step.new_undo = options.saved_undo.take().filter(|_| may_differ);
-        if let StepWork::Child(child) = &mut work {
-            step.cancel = child.cancel.take();
+        if let StepWork::Child(child) = &work {
+            step.child = Some(child.actor.clone());
         }
         match work {
             StepWork::Choice(signals) => step.choice = Some(signals),
@@ -240,15 +248,6 @@ impl Replay {
             return ended.min_by_key(|it| it.1);
         }
         ended.next()
-    }
-
-    /// Returns whether a step is a child that was cancelled for a cancellation of this workflow.
-    /// The function must not act on that before the request is decided (Y9).
-    pub(super) fn is_recalled_child(&self, index: usize) -> bool {
-        let step = &self.steps[index];
-        step.is_recalled
-            && !step.is_dropped
-            && matches!(self.answer(index), Some(StepAnswer::Nothing))
     }
 
     /// Among the awaited sleeps and waits that can end now, finds the step whose deadline or signal
@@ -432,6 +431,14 @@ impl Replay {
             HistoryEvent::CancelRequested => self.cancel = self.cancel.or(Some(at)),
             HistoryEvent::CancelForced => {
                 (self.cancel, self.is_cancel_forced) = (self.cancel.or(Some(at)), true);
+            }
+            HistoryEvent::Committed { discarded } => {
+                self.is_committed = !Mutation::CancelsAfterCommit.is_planted();
+                for index in discarded {
+                    if let Some(step) = self.steps.get_mut(*index as usize) {
+                        step.is_undo_discarded = true;
+                    }
+                }
             }
             HistoryEvent::Noted { step, note } => {
                 if let Some(&index) = self.by_name.get(step) {

@@ -18,6 +18,8 @@ pub(super) struct ReplayRules<'a> {
     pub(super) accepts: Accepts,
     /// Whether a request to cancel waits for the answer of a step.
     pub(super) awaits_cancel: bool,
+    /// Whether a cancellation would also undo steps of the workflow's parent.
+    pub(super) parent_undoes: bool,
 }
 
 /// The differences from the history that an operator accepts.

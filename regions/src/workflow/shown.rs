@@ -49,6 +49,7 @@ impl HistoryEntry {
             HistoryEvent::Signalled { signal, value } => ("signal", &**signal, json(value)),
             HistoryEvent::CancelRequested => ("cancel", "", String::new()),
             HistoryEvent::CancelForced => ("cancel", "", "after the commit".to_owned()),
+            HistoryEvent::Committed { .. } => ("commit", "", String::new()),
             HistoryEvent::Noted { step, note } => {
                 let (word, detail) = note.words();
                 (word, &**step, detail.unwrap_or_default())
@@ -79,6 +80,8 @@ impl StepNote {
             Self::NewUndo(_) => "new undo",
             Self::Left => "left",
             Self::UndoSkipped => "undo skipped",
+            Self::HalfDone => "half done",
+            Self::OutcomeAccepted => "accepted",
         };
         (word, None)
     }

@@ -37,8 +37,8 @@ pub(super) struct Run {
 #[derive(Default)]
 pub(super) struct RunTasks {
     /// The compensations of the steps whose answers the function has taken, in the order of those
-    /// answers.
-    pub(super) undo: Vec<LocalTask>,
+    /// answers. Each comes with the index of its step.
+    pub(super) undo: Vec<(usize, LocalTask)>,
     /// A task for each step that the function has dropped. It awaits the step's answer, and then
     /// runs the step's compensation.
     pub(super) dropped: Vec<LocalTask>,
@@ -251,7 +251,7 @@ impl<T> Step<T> {
     /// task must not be polled before the step has ended.
     fn take_undo(&mut self, index: usize) -> Option<LocalTask> {
         let (name, run) = (&self.progress.name, Rc::clone(&self.progress.run));
-        if run.replay.borrow().steps[index].is_undo_skipped {
+        if run.replay.borrow().steps[index].has_lost_undo() {
             return None;
         }
         let Some(undo) = self.undo.take() else {
@@ -415,7 +415,7 @@ impl<T> Future for Step<T> {
         let this = self.get_mut();
         let index = task::ready!(this.progress.poll(task));
         let (undo, run) = (this.take_undo(index), &this.progress.run);
-        run.tasks.borrow_mut().undo.extend(undo);
+        (run.tasks.borrow_mut().undo).extend(undo.map(|it| (index, it)));
         let answer = (this.read)(run, index).map_err(|why| run.stall(why));
         answer.map_or(Poll::Pending, Poll::Ready)
     }

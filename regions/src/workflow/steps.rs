@@ -8,7 +8,7 @@ use quorate::durable::{EffectRun, GaveUp};
 use quorate::host::{Autosaved, EncodedMessage, read_any};
 use quorate::message::{Message, Storable};
 use quorate::sending::Method;
-use quorate::{Request, System};
+use quorate::{Actor, Request, System};
 
 use super::history::{StepAnswer, StepKind, encode};
 use super::rules::StepOptions;
@@ -59,7 +59,13 @@ impl Steps {
     {
         let () = M::ANSWERS_DURABLE_CALLS;
         let start = work::call(EncodedMessage::of(request), false);
-        Step::new(&self.0, name.into(), start, Run::required).always_changes_if(M::KIND.is_async)
+        let step = Step::new(&self.0, name.into(), start, Run::required);
+        let step = step.always_changes_if(M::KIND.is_async);
+        // Otherwise two workflows that cancel each other would wait for each other's step.
+        if M::Actor::NAME == WorkflowActor::NAME && M::NAME == "cancel" {
+            return step.needs_no_undo();
+        }
+        step
     }
 
     /// Saves a [durable message](quorate::durable::Saving::send), and does not wait for its
@@ -88,7 +94,8 @@ impl Steps {
     /// `w.child("part", &w.workflows(PARTS).get(&id), input)`.
     ///
     /// The child is cancelled if the function drops this step, and so also with its parent. The
-    /// parent still awaits its outcome then. The workflow stalls if the child's id is in use.
+    /// parent still awaits its outcome then. A step of the child that cannot be undone refuses the
+    /// cancellation of both. The workflow stalls if the child's id is in use.
     #[allow(
         clippy::needless_pass_by_value,
         reason = "an input is passed like an argument"
@@ -252,9 +259,10 @@ impl Steps {
         // A cancellation that is already saved wins, because no write has recorded this commit yet
         // (Y9).
         if replay.cancel.is_none() || replay.is_cancel_forced {
-            replay.commit();
-            drop(replay);
             let undo = std::mem::take(&mut self.0.tasks.borrow_mut().undo);
+            replay.commit(undo.iter().map(|(step, _)| *step as u64).collect());
+            // Dropping a compensation runs the user's code.
+            drop(replay);
             drop(undo);
         }
     }

@@ -54,6 +54,12 @@ pub struct Summary {
     /// Whether a request to cancel waits for the answer of a step (Y9).
     #[ignorable]
     pub(crate) awaits_cancel: bool,
+    /// Whether the parent has asked to cancel, and would then undo steps of its own.
+    #[ignorable]
+    pub(super) parent_undoes: bool,
+    /// The step of a child that is under way, and no longer exists.
+    #[ignorable]
+    pub(super) lost_child: Option<String>,
     /// Whether an operator has taken note of a failure after the commit.
     #[ignorable]
     pub(super) is_dismissed: bool,
@@ -131,6 +137,10 @@ impl Summary {
         self.started_at > 0 && !self.is_deleted
     }
 
+    pub(super) fn is_open(&self) -> bool {
+        self.exists() && !self.stage.has_ended()
+    }
+
     pub(crate) fn ending(&self) -> Option<Ending> {
         Some(match self.stage {
             _ if !self.exists() => return None,
@@ -144,8 +154,8 @@ impl Summary {
 
     /// Returns the row in the index [`OPEN`].
     pub(crate) fn open_row(&self) -> Option<(u8, ())> {
-        let is_open = self.started_at > 0 && !self.stage.has_ended();
-        is_open.then_some(((self.stage == Stage::Stalled).into(), ()))
+        self.is_open()
+            .then_some(((self.stage == Stage::Stalled).into(), ()))
     }
 
     /// Returns the row in the index [`ENDED`].

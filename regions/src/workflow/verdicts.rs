@@ -4,6 +4,7 @@
 use super::history::{StepAnswer, StepKind, StepNote, UndoPlan};
 use super::known_step::KnownStep;
 use super::replay::Replay;
+use super::rules::Accepts;
 use crate::mutations::Mutation;
 
 pub(super) enum CancelVerdict {
@@ -16,9 +17,8 @@ pub(super) enum CancelVerdict {
 
 impl Replay {
     pub(super) fn cancel_verdict(&self) -> CancelVerdict {
-        let has_succeeded = |it: &usize| self.answer(*it).is_some_and(KnownStep::may_have_changed);
         let irreversible = self.irreversible_steps();
-        if let Some(step) = irreversible.iter().find(|it| has_succeeded(it)) {
+        if let Some(step) = irreversible.iter().find(|it| self.has_changed(**it)) {
             return CancelVerdict::Refused(self.steps[*step].name.clone());
         }
         let waits = irreversible.iter().any(|it| self.steps[*it].is_under_way());
@@ -32,18 +32,69 @@ impl Replay {
     /// before their end.
     pub(super) fn irreversible_steps(&self) -> Vec<usize> {
         let undone: Vec<_> = self.steps.iter().filter_map(|it| it.undoes).collect();
-        let own = (0..).zip(&self.steps).filter(|(_, it)| it.undoes.is_none());
-        let Some((_, first)) = (own.clone())
-            .find(|(index, it)| it.needs_undo(self.answer(*index)) && !undone.contains(index))
-        else {
-            return Vec::new();
+        let mut own = (0..).zip(&self.steps).filter(|(_, it)| it.undoes.is_none());
+        let first =
+            own.find(|(index, it)| it.needs_undo(self.answer(*index)) && !undone.contains(index));
+        let since = match first {
+            _ if self.parent_undoes => 0,
+            Some((_, first)) => first.beginning,
+            None => return Vec::new(),
         };
-        let staying = own.filter(|(_, it)| {
-            it.kind.awaits_work()
-                && it.undo == Some(UndoPlan::Missing)
-                && it.end.is_none_or(|(end, _)| first.beginning < end)
-        });
-        staying.map(|(index, _)| index).collect()
+        let is_irreversible = |it: &KnownStep| {
+            it.stays() && !it.has_lost_undo() && it.end.is_none_or(|(end, _)| since < end)
+        };
+        let all = 0..self.steps.len();
+        all.filter(|it| is_irreversible(&self.steps[*it])).collect()
+    }
+
+    /// Returns whether steps stay although the workflow has undone all that it can.
+    pub(super) fn is_half_done(&self) -> bool {
+        (0..self.steps.len()).any(|it| self.steps[it].stays() && self.has_changed(it))
+    }
+
+    /// Returns whether a cancellation waits for the child with this target.
+    pub(super) fn awaits_child(&self, target: &str) -> bool {
+        let mut steps = self.irreversible_steps().into_iter();
+        steps.any(|it| {
+            self.steps[it].is_under_way() && self.steps[it].kind.words() == ("child", target)
+        })
+    }
+
+    fn has_changed(&self, step: usize) -> bool {
+        self.steps[step].is_half_done || self.answer(step).is_some_and(KnownStep::may_have_changed)
+    }
+
+    /// Returns whether a step is a child that was cancelled for a cancellation of this workflow.
+    /// The function must not act on that before the request is decided (Y9).
+    pub(super) fn is_recalled_child(&self, index: usize) -> bool {
+        let step = &self.steps[index];
+        step.is_recalled
+            && !step.is_dropped
+            && matches!(self.answer(index), Some(StepAnswer::Nothing))
+    }
+
+    /// Keeps a function from undoing its steps for a cancelled child, if others cannot be undone.
+    pub(super) fn check_cancelled_child(&mut self, index: usize) -> Result<(), String> {
+        let step = &self.steps[index];
+        let is_cancelled = matches!(self.answer(index), Some(StepAnswer::Nothing));
+        if !is_cancelled || step.is_dropped || step.is_outcome_accepted || self.cancel.is_some() {
+            return Ok(());
+        }
+        let problem = if step.is_half_done && self.irreversible_steps().contains(&index) {
+            "has steps that cannot be undone"
+        } else if step.is_recalled {
+            "another step has then refused the cancellation of this workflow"
+        } else {
+            return Ok(());
+        };
+        if self.accepts == Accepts::Nothing {
+            return Err(format!(
+                "the child of its step {:?} is cancelled, but {problem}; --accept-changes lets the function go on, and --cancel --force ends it",
+                step.name
+            ));
+        }
+        self.note(index, StepNote::OutcomeAccepted);
+        Ok(())
     }
 
     /// Opens the failed step of a failed workflow again. Returns its name, or the reason for a

@@ -1,9 +1,11 @@
 //! [`StepWork`]: that which a step does when it begins, without its types.
 
 use futures_util::future::BoxFuture;
+use quorate::ActorRef;
 use quorate::durable::StoredState;
 use quorate::host::{AnyAnswer, AnyValue, EncodedMessage, Schema, UnsavedEffect};
 
+use super::WorkflowActor;
 use super::history::StepKind;
 
 /// The kind and the work of a step, or the reason why it cannot begin.
@@ -25,8 +27,7 @@ pub(super) enum StepWork {
 
 pub(super) struct ChildWork {
     pub(super) start: EncodedMessage,
-    /// The request that cancels the child, until the replay keeps it.
-    pub(super) cancel: Option<EncodedMessage>,
+    pub(super) actor: ActorRef<WorkflowActor>,
     pub(super) input: (&'static Schema, StoredState),
 }
 
@@ -94,8 +95,14 @@ fn target_of(message: &EncodedMessage) -> Result<String, String> {
 }
 
 fn receiver_of(message: &EncodedMessage) -> Result<String, String> {
-    Ok(match message.target()? {
-        [name, "", _] => without_cluster(name).to_owned(),
-        [name, key, _] => format!("{}[{key}]", without_cluster(name)),
-    })
+    let [name, key, _] = message.target()?;
+    Ok(receiver(name, key))
+}
+
+/// Formats an actor as it stands in the target of a step.
+pub(super) fn receiver(name: &str, key: &str) -> String {
+    match key {
+        "" => without_cluster(name).to_owned(),
+        key => format!("{}[{key}]", without_cluster(name)),
+    }
 }

@@ -340,3 +340,30 @@ fn a_rollback_does_not_repeat_a_replaced_send_that_later_steps_follow() {
         Ok(())
     });
 }
+
+#[test]
+fn a_commit_holds_after_a_rollback_to_a_function_without_it() {
+    run(rolled_back_commit);
+}
+
+pub(super) async fn rolled_back_commit() -> crate::Outcome {
+    async fn pay(w: Steps, version: u32) -> Ending {
+        let _ = undoable(&w, "debit", 0).await;
+        if version == 2 && w.changed("pay at once") {
+            let _ = act(&w, "credit", 0).await;
+            w.commit();
+        }
+        w.wait("go", GO, DAY).await;
+        Err("no".to_owned())
+    }
+    let (cluster, script) = start(async |w| pay(w, 2).await).await?;
+    sleep(SECOND).await;
+    deploy(async |w| pay(w, 1).await);
+    script.signal(GO, 0).await??;
+    outcome(&script).await?;
+    assert_eq!(acts(), "debit, credit", "the books differ");
+    sleep(3 * SECOND).await;
+    let named = problems(only(&cluster)).await.concat();
+    assert!(named.contains("after its commit"), "{named}");
+    Ok(())
+}

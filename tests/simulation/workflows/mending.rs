@@ -33,7 +33,7 @@ fn a_failure_after_the_commit_is_named_until_the_workflow_is_resumed_at_its_fail
         );
         // A new holder finds the failure too, and the retention does not delete it.
         only(&cluster).restart_with(program).await?;
-        cluster.pass(10 * DAY).await;
+        cluster.pass(40 * DAY).await;
         sleep(60 * SECOND).await;
         let (node, script) = (only(&cluster), only(&cluster).workflows(SCRIPTS).get("a"));
         let named = problems(node).await.concat();

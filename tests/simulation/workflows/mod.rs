@@ -6,6 +6,7 @@
 //! - `deploys`: functions that differ from their histories, and rollbacks.
 //! - `undoing`: the steps that are undone, and the cancellations that are refused.
 //! - `signals`: early and late signals, and deleted ids; `children`: children, reads and the time.
+//! - `families`: the books of a parent with its children, and workflows that cancel each other.
 //! - `mending`: the commands of an operator; `counters` records the metrics.
 //! - `flood`: the admission of starts.
 //! - `writes`: the writes of each kind of step.
@@ -18,6 +19,7 @@ mod calls;
 mod children;
 mod counters;
 mod deploys;
+mod families;
 #[cfg(feature = "slow")]
 mod flood;
 mod mending;

@@ -3,7 +3,7 @@
 use quorate::host::ActorMutation;
 use quorate_protocol::mutations::Mutation;
 
-use super::{calls, deploys, flood, mending, signals, stalls, steps, sweep, undoing};
+use super::{calls, deploys, families, flood, mending, signals, stalls, steps, sweep, undoing};
 use crate::planted::is_found;
 
 #[test]
@@ -231,5 +231,25 @@ fn finds_a_flood_of_starts() {
         Mutation::AdmitsEachStart,
         flood::flood,
         "the call has waited",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_commit_that_a_rollback_forgets() {
+    is_found(
+        Mutation::ForgetsCommit,
+        deploys::rolled_back_commit,
+        "the books differ",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_child_that_is_cancelled_half_done() {
+    is_found(
+        Mutation::CancelsHalfDoneChild,
+        families::paying_child,
+        "it has stalled",
     );
 }

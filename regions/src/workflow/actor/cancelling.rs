@@ -8,6 +8,7 @@ use super::writing::Cause;
 use super::{Reply, WorkflowActor, now};
 use crate::workflow::history::{Entry, HistoryEvent, StepNote};
 use crate::workflow::verdicts::CancelVerdict;
+use crate::workflow::work::receiver;
 
 impl WorkflowActor {
     pub(super) fn answer_cancel(&mut self, reply: ReplyPort<Reply<bool>>, cx: &mut Context<Self>) {
@@ -17,6 +18,12 @@ impl WorkflowActor {
             (Ok(None), MessageOrigin::Request) => {
                 self.cancellers.retain(|it| !it.is_abandoned());
                 self.cancellers.push(reply);
+            }
+            (Ok(None), MessageOrigin::DurableCall(name, id, _))
+                if self.with_steps(cx, |it| it.awaits_child(&receiver(&name, &id))) =>
+            {
+                let why = "a child cannot await the cancellation of its parent; use `w.send`";
+                reply.send(Err(HandlerError::new(409, why)));
             }
             // Such a call must be answered in its turn. After this status, it comes again.
             (Ok(None), MessageOrigin::DurableCall(..)) => {

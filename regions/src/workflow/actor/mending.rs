@@ -5,7 +5,7 @@ use quorate::prelude::*;
 
 use super::writing::Cause;
 use super::{Reply, WorkflowActor};
-use crate::workflow::history::HistoryEvent;
+use crate::workflow::history::{HistoryEvent, StepKind};
 use crate::workflow::replay::Replay;
 use crate::workflow::rules::Accepts;
 use crate::workflow::summary::Stage;
@@ -89,7 +89,12 @@ impl WorkflowActor {
         (summary.is_over, summary.is_dismissed, summary.ended_at) = (false, false, 0);
         summary.failure.clear();
         self.write_added(Cause::Event, cx);
-        Ok(self.progress(&format!("runs its step {step:?} again")))
+        Ok(self.progress(&match self.open_step(&step) {
+            Some(StepKind::Child { target }) => format!(
+                "awaits its child {target} again, and so fails again unless that child was resumed"
+            ),
+            _ => format!("runs its step {step:?} again"),
+        }))
     }
 
     fn skip(&mut self, step: &str, force: bool, cx: &mut Context<Self>) -> Result<String, String> {

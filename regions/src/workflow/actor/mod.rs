@@ -4,6 +4,7 @@
 //!
 //! - This file has the messages, and the starts and ends.
 //! - `writing`: the replay after an event, and its write.
+//! - `children`: the messages between a parent and its children.
 //! - `signals`, `cancelling`, `mending`: the requests of callers and of operators.
 //!
 //! The actor has a single reminder, which wakes it for its next timer, for the next try after a
@@ -11,6 +12,7 @@
 //! such as a panic in its function.
 
 mod cancelling;
+mod children;
 mod mending;
 mod signals;
 mod writing;
@@ -25,20 +27,20 @@ use quorate::prelude::*;
 use quorate::streams::{Events, Position};
 use quorate::{CallError, HandlerError};
 
+use self::children::calling_parent;
 use self::writing::{Cause, shortened};
 use super::admission::{RunningWorkflow, TimedCall};
 use super::history::{
-    Entry, HistoryEvent, Parent, StepAnswer, StepId, StepKind, StepNote, bounded, start_of,
+    Entry, HistoryEvent, Parent, StepAnswer, StepId, StepKind, StepNote, start_of,
 };
 use super::shown::{HistoryEntry, json};
 use super::summary::{RefusedStep, Summary, WorkflowStatus};
 use super::upgrade::is_upgraded;
-use super::work::without_cluster;
 use super::{WorkflowCode, metrics};
 use crate::mutations::Mutation;
 use crate::records::WallTime;
 use crate::sharding::KeyStore;
-use crate::workflow_orders::Mending;
+use crate::workflow_orders::{Ending, Mending};
 
 /// The history of the workflow. Small entries of one write share a row, because the cost of
 /// starting the actor depends mostly on the number of rows.
@@ -190,28 +192,37 @@ impl WorkflowActor {
         input: AnyValue,
         cx: &mut Context<Self>,
     ) -> Result<(), HandlerError> {
-        let parent = calling_parent(cx)?;
-        if self.summary.started_at == 0 {
-            return self.begin(bounded(input), Some(parent), cx).map(drop);
-        }
-        if self.parent() != Some(&parent) {
-            return Err(HandlerError::new(
-                409,
-                "another workflow has the id of its child",
-            ));
-        }
-        // An operator has resumed the parent.
-        self.add(None, cx);
-        if let Some(outcome) = self.outcome_for_parent(cx) {
-            cx.send_encoded(outcome).stage();
-        }
-        Ok(())
+        self.start_for_parent(input, cx)
     }
 
     /// Cancels the workflow, if it is a child of the workflow that makes this durable call.
-    pub(crate) fn cancel_child(&mut self, cx: &mut Context<Self>) {
+    /// `parent_undoes` says that the parent would then undo steps too.
+    pub(crate) fn cancel_child(&mut self, parent_undoes: bool, cx: &mut Context<Self>) {
         if calling_parent(cx).is_ok_and(|it| self.parent() == Some(&it)) {
+            self.summary.parent_undoes = parent_undoes;
             drop(self.request_cancel(cx));
+        }
+    }
+
+    /// Replies with the status 404 unless the workflow is a child of this parent. If it has ended,
+    /// it sends its outcome again.
+    pub(crate) fn confirm_child(
+        &mut self,
+        parent: Parent,
+        cx: &mut Context<Self>,
+    ) -> Result<(), HandlerError> {
+        if self.parent() != Some(&parent) {
+            return Err(HandlerError::new(404, NO_WORKFLOW));
+        }
+        self.repeat_outcome(cx);
+        Ok(())
+    }
+
+    /// Takes the step of the first child that has not confirmed that it exists.
+    pub(crate) fn children_checked(&mut self, lost: Option<String>, cx: &mut Context<Self>) {
+        if self.summary.is_open() && self.summary.lost_child != lost {
+            self.summary.lost_child = lost;
+            self.write(None, Cause::Event, cx);
         }
     }
 
@@ -224,9 +235,15 @@ impl WorkflowActor {
         }
     }
 
-    pub(crate) fn child_ended(&mut self, step: StepId, answer: StepAnswer, cx: &mut Context<Self>) {
+    pub(crate) fn child_ended(
+        &mut self,
+        step: StepId,
+        (answer, is_half_done): (StepAnswer, bool),
+        cx: &mut Context<Self>,
+    ) {
         if self.awaited(&step).is_some() {
-            self.end_step(step.1, answer, cx);
+            let note = is_half_done.then_some(StepNote::HalfDone);
+            self.end_step(step.1, note, answer, cx);
         }
     }
 
@@ -240,9 +257,11 @@ impl WorkflowActor {
             (matches!(kind, StepKind::Effect { .. }), kind.must_succeed());
         let step = step.1;
         let why = match answer {
-            AnyAnswer::Value(value) => return self.end_step(step, StepAnswer::Value(value), cx),
+            AnyAnswer::Value(value) => {
+                return self.end_step(step, None, StepAnswer::Value(value), cx);
+            }
             AnyAnswer::Unchanged(value) => {
-                return self.end_step(step, StepAnswer::Unchanged(value), cx);
+                return self.end_step(step, None, StepAnswer::Unchanged(value), cx);
             }
             AnyAnswer::Error(error)
                 if is_effect && GaveUp::of_any(&error).is_some_and(|it| it.is_cancelled()) =>
@@ -253,7 +272,9 @@ impl WorkflowActor {
             AnyAnswer::Error(error) if must_succeed => {
                 format!("the compensation {step:?} fails: {}", json(&error))
             }
-            AnyAnswer::Error(error) => return self.end_step(step, StepAnswer::Error(error), cx),
+            AnyAnswer::Error(error) => {
+                return self.end_step(step, None, StepAnswer::Error(error), cx);
+            }
             AnyAnswer::Refusal(why) => format!("the step {step:?} is refused: {why}"),
         };
         let (why, is_repeated) = (shortened(why), false);
@@ -267,8 +288,13 @@ impl WorkflowActor {
     }
 
     pub(crate) async fn wake(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        if self.summary.exists() && !self.summary.stage.has_ended() {
+        if self.summary.is_open() {
             self.write(None, Cause::Wake, cx);
+            return Ok(());
+        }
+        // The status must go on reporting such a failure, until an operator has seen to it.
+        if self.summary.ending() == Some(Ending::FailedAfterCommit) {
+            self.remind(Some(WallTime(now(cx)).after(ID_KEPT).0), cx);
             return Ok(());
         }
         self.report_early_signals(cx);
@@ -330,16 +356,28 @@ impl WorkflowActor {
         Ok(true)
     }
 
-    fn end_step(&mut self, step: String, answer: StepAnswer, cx: &mut Context<Self>) {
+    fn end_step(
+        &mut self,
+        step: String,
+        note: Option<StepNote>,
+        answer: StepAnswer,
+        cx: &mut Context<Self>,
+    ) {
         self.summary.refused.retain(|it| it.step != step);
         self.summary.open_steps.retain(|it| *it != step);
-        let before = None;
+        let noted = note.map(|note| HistoryEvent::Noted {
+            step: step.clone(),
+            note,
+        });
+        self.add(noted, cx);
+        let (at, before) = (now(cx), None);
         let event = HistoryEvent::Ended {
             step,
             answer,
             before,
         };
-        self.write(Some(event), Cause::Event, cx);
+        self.history.push(Entry { at, event });
+        self.write_added(Cause::Event, cx);
     }
 
     /// Returns the kind of a step of this workflow, if the workflow takes an answer for it.
@@ -365,19 +403,6 @@ impl WorkflowActor {
         }
         None
     }
-}
-
-/// Returns the step of the workflow whose durable call is being handled.
-fn calling_parent(cx: &mut Context<WorkflowActor>) -> Reply<Parent> {
-    let parent = match origin_of_turn(cx) {
-        MessageOrigin::DurableCall(name, id, Some(step)) => {
-            let step = quorate::host::read_any(cx.system(), &step, "").ok();
-            let name = without_cluster(&name).to_owned();
-            step.map(|step| Parent { name, id, step })
-        }
-        _ => None,
-    };
-    parent.ok_or_else(|| HandlerError::new(400, "only a workflow can have a child"))
 }
 
 fn now(cx: &Context<WorkflowActor>) -> u64 {

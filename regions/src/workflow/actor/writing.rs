@@ -4,17 +4,17 @@ use std::mem::take;
 use std::time::Duration;
 
 use quorate::durable::{SaveError, Saving};
-use quorate::host::{AnyValue, EncodedMessage, RefName, store_of};
+use quorate::host::{AnyValue, RefName, store_of};
 use quorate::prelude::*;
 use tracing::Span;
 
-use super::{HISTORY, ID_KEPT, WorkflowActor, now};
+use super::{HISTORY, WorkflowActor, now};
 use crate::mutations::Mutation;
 use crate::records::WallTime;
 use crate::report::ActorProblem;
 use crate::sharding::{KeyStore, RefNames};
 use crate::workflow::driver::{RunInput, plan};
-use crate::workflow::history::{Entry, HistoryEvent, StepAnswer, StepId, start_of};
+use crate::workflow::history::{Entry, HistoryEvent, StepId};
 use crate::workflow::metrics;
 use crate::workflow::plan::WritePlan;
 use crate::workflow::replay::Replay;
@@ -35,6 +35,9 @@ const CHILD_REPLIED: &str = "child_replied";
 /// so after a fail-over, the next holder learns of the problem within this time.
 const MINUTE_MS: u64 = 60_000;
 const STALL_PAUSE_MIN_MS: u64 = 4_096;
+/// The shortest and the longest pause before a parent checks that its children still exist.
+const CHILD_CHECK_MIN_MS: u64 = 65_536;
+const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 /// The most entries in a row. Two neighbouring entries share a row only if their values together
 /// have at most `SHARED_ROW_BYTES`. Both limits keep a row far below the size limit for a value of
 /// a table.
@@ -82,7 +85,7 @@ impl WorkflowActor {
         let trace = self.summary.trace.as_ref();
         let span = trace.map_or_else(Span::none, |it| it.span(self.code.settings.name, "replay"));
         let _span = span.enter();
-        let staged = (self.replay(cause, cx)).and_then(|it| self.stage_plan(it, now, cx));
+        let staged = (self.replay(cause, cx)).and_then(|it| self.stage_plan(it, cause, cx));
         if let Err(why) = staged {
             self.history.truncate(with_event);
             let saved = self.summary.entries;
@@ -113,6 +116,7 @@ impl WorkflowActor {
         let rules = ReplayRules {
             now: now(cx),
             refused: &self.summary.refused,
+            parent_undoes: self.summary.parent_undoes,
             ..ReplayRules::default()
         };
         let mut replay = Replay::new(take(&mut self.history), rules);
@@ -139,6 +143,7 @@ impl WorkflowActor {
                     Cause::Event | Cause::Wake => Accepts::Nothing,
                 },
                 awaits_cancel: self.summary.awaits_cancel,
+                parent_undoes: self.summary.parent_undoes,
             },
         };
         plan(&input, &mut self.history)
@@ -147,17 +152,18 @@ impl WorkflowActor {
     fn stage_plan(
         &mut self,
         mut plan: WritePlan,
-        now: u64,
+        cause: Cause,
         cx: &mut Context<Self>,
     ) -> Result<(), String> {
-        let begun = self.stage_work(&mut plan, cx)?;
+        let (begun, now) = (self.stage_work(&mut plan, cx)?, now(cx));
         self.summary.entries = self.history.len() as u64;
         let mut refused = take(&mut self.summary.refused);
         refused.retain(|it| plan.still_refused.contains(&it.step));
         for it in &mut refused {
             it.is_repeated |= begun.contains(&it.step);
         }
-        let refusal = refused.first().map(|it| it.why.clone());
+        let lost_child = self.lost_child(&plan);
+        let refusal = refused.first().map(|it| it.why.clone()).or(lost_child);
         let summary = &mut self.summary;
         (summary.refused, summary.open_steps) = (refused, take(&mut plan.open_steps));
         (summary.stage, summary.is_committed) = (plan.stage, plan.is_committed);
@@ -171,7 +177,12 @@ impl WorkflowActor {
             (None, Some((step, _))) => (now + MINUTE_MS, Some(step)),
             (None, None) => (u64::MAX, None),
         };
-        let due = due.min(plan.due.unwrap_or(u64::MAX));
+        let child_check = (plan.children.first())
+            .map(|(_, began, _)| next_try(*began, now, CHILD_CHECK_MIN_MS, DAY_MS));
+        let due = plan.due.into_iter().chain(child_check).fold(due, u64::min);
+        if cause == Cause::Wake {
+            self.check_children(plan.children, cx);
+        }
         self.remind((due < u64::MAX).then_some(due), cx);
         self.report(overdue, cx);
         Ok(())
@@ -237,20 +248,6 @@ impl WorkflowActor {
         Ok(begun)
     }
 
-    /// Returns the message with the outcome, if this is a child that has ended.
-    pub(super) fn outcome_for_parent(&self, cx: &Context<Self>) -> Option<EncodedMessage> {
-        let parent = start_of(&self.history)?.1?;
-        let answer = match &self.history.last()?.event {
-            HistoryEvent::Done { output } => StepAnswer::Value(output.clone()),
-            HistoryEvent::Failed { error } => StepAnswer::Error(error.clone()),
-            HistoryEvent::Cancelled => StepAnswer::Nothing,
-            _ => return None,
-        };
-        let cluster = RefName::without_key(cx)?.split_once('/')?.0;
-        let to = RefName::new(&format!("{cluster}/{}", parent.name), &parent.id);
-        Some(EncodedMessage::of(cx.me().child_ended(parent.step.clone(), answer)).to(to))
-    }
-
     /// Notes the end of the workflow, and returns the time of its deletion.
     fn end(&mut self, plan: &WritePlan, now: u64, cx: &Context<Self>) -> u64 {
         let kind = self.code.settings.name;
@@ -264,17 +261,7 @@ impl WorkflowActor {
         if let Some(HistoryEvent::Failed { error }) = self.history.last().map(|it| &it.event) {
             self.summary.failure = shortened(json(error));
         }
-        self.deletion_time()
-    }
-
-    /// A failure after the commit stays for the operator, however short the retention is.
-    fn deletion_time(&self) -> u64 {
-        let mut kept = self.code.settings.keep_for;
-        if self.summary.ending() == Some(Ending::FailedAfterCommit) {
-            kept = kept.max(ID_KEPT);
-        }
-        let ended_at = self.saved().last().map_or(0, |it| it.at);
-        WallTime(ended_at).after(kept).0
+        WallTime(now).after(self.code.settings.keep_for).0
     }
 
     /// Stages a stall. Returns the time of the next try.
@@ -295,13 +282,7 @@ impl WorkflowActor {
         }
         let since = before.map_or(now, |it| it.1);
         (self.summary.stage, self.summary.stall) = (Stage::Stalled, Some((why, since)));
-        // Compute the time of the next try from the beginning of the stall, and not from now.
-        // Otherwise each new event would postpone the try.
-        let next = match now.saturating_sub(since) + 1 {
-            age @ ..MINUTE_MS => age.next_power_of_two().max(STALL_PAUSE_MIN_MS),
-            age => age.next_multiple_of(MINUTE_MS),
-        };
-        since + next
+        next_try(since, now, STALL_PAUSE_MIN_MS, MINUTE_MS)
     }
 
     /// Tells the status of this node about the workflow. `overdue` is a call that has had no reply
@@ -340,6 +321,16 @@ impl WorkflowActor {
         }
         WAKE.clone_into(&mut self.summary.reminder);
     }
+}
+
+/// Returns the time of the next try, after pauses that double from `min` up to about `max`. It
+/// counts from `since` and not from now, because each event would otherwise postpone the try.
+fn next_try(since: u64, now: u64, min: u64, max: u64) -> u64 {
+    let age = now.saturating_sub(since) + 1;
+    if age < max {
+        return since + age.next_power_of_two().max(min);
+    }
+    since + age.next_multiple_of(max)
 }
 
 /// Returns the idempotency key of a step's effect, as a UUID of version 8. The same step must
