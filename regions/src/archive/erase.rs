@@ -248,22 +248,22 @@ impl KeyErasure<'_> {
             objects.extend(segments.into_keys().map(|it| (it, 0)));
             objects.retain(|name, _| !self.clean.contains(name));
             match self.clean_objects(objects, printer).await {
-                Ok(0) => return Ok(()),
-                Ok(_) => {}
+                Ok(true) => return Ok(()),
+                Ok(false) => {}
                 Err(error) if error.may_pass() && attempts < 2 * ATTEMPTS_MAX => attempts += 1,
                 Err(error) => return Err(error),
             }
         }
     }
 
-    /// Rewrites those of these objects that contain the key, and returns their number. They are not
-    /// marked as clean yet, because a concurrent erasure of another key may replace them with its
-    /// own copy, which still contains this key.
+    /// Rewrites those of these objects that contain the key. They are not marked as clean yet,
+    /// because a concurrent erasure of another key may replace them with its own copy, which still
+    /// contains this key. Returns whether all objects were there and clean.
     async fn clean_objects(
         &mut self,
         objects: BTreeMap<String, Tick>,
         printer: &mut Printer<'_>,
-    ) -> Result<usize, ArchiveError> {
+    ) -> Result<bool, ArchiveError> {
         let (erasures, range) = (
             Erasures::load(self.store).await?,
             ItemRange::of_actor(self.part, self.key),
@@ -274,10 +274,17 @@ impl KeyErasure<'_> {
             searches.push(search(self.store, object, &range, &erasures));
         }
         let mut searches = stream::iter(searches).buffered(REQUESTS_MAX);
+        let mut are_all_there = true;
         while let Some(found) = searches.next().await {
-            match found? {
-                (object, true) => unclean.push(object),
-                ((name, _), false) => drop(self.clean.insert(name)),
+            match found {
+                Ok((object, true)) => unclean.push(object),
+                Ok(((name, _), false)) => drop(self.clean.insert(name)),
+                // A merge has deleted its input, so the next listing has its output.
+                Err(ArchiveError::Missing(name)) => {
+                    are_all_there = false;
+                    self.clean.insert(name);
+                }
+                Err(error) => return Err(error),
             }
         }
         for (done, (name, base_tick)) in unclean.iter().enumerate() {
@@ -291,7 +298,7 @@ impl KeyErasure<'_> {
             erasures.rewrite(name, *base_tick).await?;
             self.rewritten += 1;
         }
-        Ok(unclean.len())
+        Ok(are_all_there && unclean.is_empty())
     }
 }
 
