@@ -89,6 +89,8 @@ pub(crate) enum BackupRequest {
         is_total: bool,
         keys: Vec<String>,
     },
+    /// Returns whether the node writes records of format 7.
+    HasFormat7,
 }
 
 /// The region in a command's configuration file, and whether the operator lets the command read
@@ -176,9 +178,6 @@ pub(crate) struct NodeData {
     pub(crate) names: BTreeMap<String, ServedName>,
     /// The names for which the node's replica has saved data.
     pub(crate) stored: BTreeSet<String>,
-    /// Whether the node writes records of format 7. The answer of a node of 0.1.4 lacks this field.
-    #[serde(default)]
-    pub(crate) writes_typed_records: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -354,6 +353,7 @@ impl BackupRequest {
             | Self::Unused7
             | Self::Unused8
             | Self::Holds
+            | Self::HasFormat7
             | Self::Archived(_)
             | Self::From(..)
             | Self::Check(..) => return None,

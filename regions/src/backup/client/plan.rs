@@ -54,7 +54,7 @@ impl<'a> BackupPlan<'a> {
             exact: !arguments.any_moment,
             ..header(config, &regions, names, arguments.selection.key_set())
         };
-        let header = super::upgrade::for_way_back(header, &survey);
+        let header = super::upgrade::for_way_back(header, &survey).await;
         check_replaced(&arguments.file, &header, &all)?;
         Ok(Self {
             holders,

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
 use metrics::{describe_gauge, gauge};
-use quorate::host::{Mutex, RecordFormat};
+use quorate::host::Mutex;
 use serde::Serialize;
 use tokio::sync::Semaphore;
 
@@ -147,17 +147,14 @@ impl NodeBackups {
                 },
             );
         }
-        let replica = Self::replica(node)?;
-        let format = crate::upgrade::record_format(Some(replica.format_version()));
         let stored: Vec<_> =
-            replica.read(|acceptor, _, _| acceptor.with_states().cloned().collect());
+            Self::replica(node)?.read(|acceptor, _, _| acceptor.with_states().cloned().collect());
         let stored = stored.iter().map(|it| self.name_of(it)).collect();
         Ok(NodeData {
             regions,
             allows_restore: self.allows_restore,
             names,
             stored,
-            writes_typed_records: format == RecordFormat::Typed,
         })
     }
 
@@ -255,6 +252,9 @@ impl NodeBackups {
             BackupRequest::Unused7 | BackupRequest::Unused8 => Err(BackupError::Refused(
                 "this command is too old; use the `quorate` of the nodes' release".to_owned(),
             )),
+            BackupRequest::HasFormat7 => {
+                encoded(Self::replica(node).map(|it| upgrade::has_format_7(&it)))
+            }
             BackupRequest::Holds => encoded(self.holds(node)),
             BackupRequest::Hold { part, is_total } => {
                 encoded(self.hold(run, &part, is_total, None).await)

@@ -120,7 +120,7 @@ impl RestorePlan {
             .map(|(old, new)| (new.clone(), header.names[old]));
         let scope = take::header(&holders.config, &regions, names.collect(), keys);
         let mut plan = Self {
-            scope: upgrade::for_way_back(scope, &survey),
+            scope: upgrade::for_way_back(scope, &survey).await,
             is_paused: targets.values().all(|it| runner(&survey, it).is_none()),
             keeps_messages: false,
             replaced: 0,
@@ -134,7 +134,7 @@ impl RestorePlan {
             receivers,
         };
         plan.check_nodes(&survey)?;
-        upgrade::check_readable(plan.index.contents.format, &survey)?;
+        upgrade::check_readable(plan.index.contents.format, &survey).await?;
         let ended_confinements = plan.check_confinement(&holders.config)?;
         plan.check_places(&holders.config, &served, &namesakes)?;
         plan.check_epochs(printer)?;

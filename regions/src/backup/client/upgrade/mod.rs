@@ -151,8 +151,11 @@ pub(super) async fn ask_for_hold<T: DeserializeOwned>(
 }
 
 /// Refuses to restore records that a node of the cluster could not read.
-pub(super) fn check_readable(records: RecordFormat, survey: &ClusterData) -> Result<(), String> {
-    if records == RecordFormat::Typed && !has_format_7(survey) {
+pub(super) async fn check_readable(
+    records: RecordFormat,
+    survey: &ClusterData,
+) -> Result<(), String> {
+    if records == RecordFormat::Typed && !has_format_7(survey).await {
         let why = "the backup has records of format 7, and the cluster still writes format 6; \
                    upgrade all nodes first";
         return Err(why.to_owned());
@@ -162,15 +165,24 @@ pub(super) fn check_readable(records: RecordFormat, survey: &ClusterData) -> Res
 
 /// Gives the backup of a cluster with format 6 a version that the command of 0.1.4 accepts. That
 /// version is 2 with a confined place, which still older commands would restore in any region.
-pub(super) fn for_way_back(mut header: FileHeader, survey: &ClusterData) -> FileHeader {
-    if !has_format_7(survey) {
+pub(super) async fn for_way_back(mut header: FileHeader, survey: &ClusterData) -> FileHeader {
+    if !has_format_7(survey).await {
         header.quorate_backup = if header.confined.is_empty() { 1 } else { 2 };
     }
     header
 }
 
-fn has_format_7(survey: &ClusterData) -> bool {
-    survey.answers().any(|(_, it)| it.writes_typed_records)
+/// A node of 0.1.4 refuses this question.
+async fn has_format_7(survey: &ClusterData) -> bool {
+    let mut asked = Vec::new();
+    for (node, _) in survey.answers() {
+        asked.push(timeout(
+            SURVEY_TIMEOUT,
+            node.ask::<bool>(&BackupRequest::HasFormat7),
+        ));
+    }
+    let answers = join_all(asked).await;
+    answers.iter().any(|it| matches!(it, Ok(Ok(true))))
 }
 
 async fn has_old_node(survey: &ClusterData) -> bool {

@@ -27,6 +27,7 @@ use crate::backup::protocol::{BackupError, BackupItem, BusyActor, PAUSE_MAX, Par
 use crate::hosting::{BackupSnapshot, HeldData};
 use crate::mutations::Mutation;
 use crate::persistence::stored;
+use crate::replica::Replica;
 
 /// The time between two looks at the actors.
 const LOOK_INTERVAL: Duration = Duration::from_millis(2);
@@ -210,6 +211,10 @@ impl Drop for Pause {
             it.data.lease.set_freeze(None);
         }
     }
+}
+
+pub(super) fn has_format_7(replica: &Replica) -> bool {
+    crate::upgrade::record_format(Some(replica.format_version())) == RecordFormat::Typed
 }
 
 /// Refuses to restore a record that a node of 0.1.4 may still have to read. A command of 0.1.4
