@@ -245,14 +245,20 @@ impl WorkflowChoice {
                 [id, stage, started, ended, printable_json(&it.failure)]
             });
             let titles = ["ID", "STAGE", "STARTED", "ENDED", "ERROR"];
-            printer.table(titles, &Vec::from_iter(rows));
+            printer.table(titles, &rows.collect::<Vec<_>>());
         } else if self.endings().is_empty() {
             let steps = |it: &JsonWorkflow| it.problem.clone().unwrap_or(it.open_steps.join(", "));
             let rows = shown.map(|it| row(it, printable(&steps(it))));
-            printer.table(["ID", "STAGE", "STARTED", "STEPS"], &Vec::from_iter(rows));
+            printer.table(
+                ["ID", "STAGE", "STARTED", "STEPS"],
+                &rows.collect::<Vec<_>>(),
+            );
         } else {
             let rows = shown.map(|it| row(it, time(it.ended_at)));
-            printer.table(["ID", "STAGE", "STARTED", "ENDED"], &Vec::from_iter(rows));
+            printer.table(
+                ["ID", "STAGE", "STARTED", "ENDED"],
+                &rows.collect::<Vec<_>>(),
+            );
         }
     }
 
