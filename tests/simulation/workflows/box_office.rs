@@ -7,7 +7,7 @@ use futures_util::future::{try_join, try_join_all};
 use quorate::durable::{Effect, EffectAttempt, EffectError};
 use quorate::testing::random_below;
 use quorate_regions::prelude::*;
-use quorate_regions::workflows::{Signal, Steps, Workflow};
+use quorate_regions::workflows::{Signal, Steps, Workflow, WorkflowOutcome};
 
 use super::script::SECOND;
 use crate::backups::command;
@@ -42,6 +42,17 @@ pub(super) struct Basket {
     pub(super) purse: String,
     pub(super) cents: u64,
     pub(super) expiry: Duration,
+    pub(super) payer: Payer,
+}
+
+/// The workflow that pays the till. A child is of the same kind, which spares the sweep its shards.
+#[message]
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Payer {
+    Order,
+    Child,
+    /// The workflow is such a child, and does nothing else.
+    OnlyPays,
 }
 
 /// The order of each seat that is taken, and whether it is sold.
@@ -111,6 +122,9 @@ impl Purse {
 
 /// Release 2 adds a guarded step. Release 3 also adds a fee and reverses a list, without a guard.
 async fn order(w: Steps, mut basket: Basket, release: u32) -> Result<u64, String> {
+    if basket.payer == Payer::OnlyPays {
+        return pay_till(&w, basket.cents).await;
+    }
     if release == 3 {
         basket.cents += 1;
         basket.seats.reverse();
@@ -151,16 +165,32 @@ async fn order(w: Steps, mut basket: Basket, release: u32) -> Result<u64, String
         reserved = reserve => reserved?,
         () = w.sleep("expiry", basket.expiry) => return Err("it has expired".to_owned()),
     }
-    // This step may fail, and cannot be undone.
-    let till = w.keyed(PURSES).get(TILL);
-    w.call("receive", till.receive(basket.cents)).await?;
-    w.sleep("printing", SECOND / 2).await;
+    if basket.payer == Payer::Child {
+        let child = w.workflows(ORDERS).get(&format!("payment {id}"));
+        let input = Basket {
+            payer: Payer::OnlyPays,
+            ..basket.clone()
+        };
+        let WorkflowOutcome::Done(_) = w.child("payment", &child, input).await else {
+            return Err("the till is not paid".to_owned());
+        };
+    } else {
+        pay_till(&w, basket.cents).await?;
+    }
     w.commit();
     for (key, seat) in &basket.seats {
         w.call(format!("sell {key}"), section(key).sell(id, *seat))
             .await;
     }
     Ok(basket.cents)
+}
+
+/// The first step may fail, and cannot be undone.
+async fn pay_till(w: &Steps, cents: u64) -> Result<u64, String> {
+    let till = w.keyed(PURSES).get(TILL);
+    w.call("receive", till.receive(cents)).await?;
+    w.sleep("printing", SECOND / 2).await;
+    Ok(cents)
 }
 
 /// Honours keys, and fails at random, before or after its work. It never gives a refund up.

@@ -15,7 +15,8 @@ use quorate_regions::workflows::{Stage, WorkflowOutcome, WorkflowRef};
 use tokio::time::{sleep, timeout};
 
 use super::box_office::{
-    Basket, CARDS, INSTALMENTS, KEYS, MISBEHAVES, ORDERS, PAY, PURSES, SECTIONS, TILL, program,
+    Basket, CARDS, INSTALMENTS, KEYS, MISBEHAVES, ORDERS, PAY, PURSES, Payer, SECTIONS, TILL,
+    program,
 };
 use super::script::SECOND;
 use crate::backups::command;
@@ -131,6 +132,7 @@ impl BoxOffice {
             purse: one_of(&KEYS).to_owned(),
             cents: random_below(10),
             expiry: one_of(&[1, 3, 20, 40]) * SECOND,
+            payer: one_of(&[Payer::Order, Payer::Child]),
         };
         let number = self.baskets.borrow().len();
         self.baskets.borrow_mut().push((basket.clone(), false));
