@@ -67,8 +67,9 @@ async fn capacity(transfers: Transfers) -> Outcome<f64> {
 /// Makes so many starts a second, without waiting. Each returns its number if it is accepted.
 async fn flood(transfers: &Transfers, rate: f64) -> JoinSet<Option<u64>> {
     let (began, mut starts) = (tokio::time::Instant::now(), JoinSet::new());
-    for count in 0..(rate * FLOOD.as_secs_f64()) as u64 {
-        tokio::time::sleep_until(began + Duration::from_secs_f64(count as f64 / rate)).await;
+    let times = (0..).map(|count: u64| (count, Duration::from_secs_f64(count as f64 / rate)));
+    for (count, time) in times.take_while(|(_, time)| *time < FLOOD) {
+        tokio::time::sleep_until(began + time).await;
         let number = CAPACITY_TRANSFERS + count;
         let transfer = transfers.get(&number.to_string());
         starts.spawn(async move {
