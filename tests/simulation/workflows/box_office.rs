@@ -171,9 +171,9 @@ async fn order(w: Steps, mut basket: Basket, release: u32) -> Result<u64, String
             payer: Payer::OnlyPays,
             ..basket.clone()
         };
-        let WorkflowOutcome::Done(_) = w.child("payment", &child, input).await else {
+        if w.child("payment", &child, input).await != WorkflowOutcome::Done(basket.cents) {
             return Err("the till is not paid".to_owned());
-        };
+        }
     } else {
         pay_till(&w, basket.cents).await?;
     }
