@@ -91,7 +91,10 @@ fn a_backup_has_a_name_that_gets_its_first_data_while_the_backup_runs() {
         let deploy = async {
             sleep(SECOND).await;
             world.node().restart_with(till_and_carts).await.unwrap();
-            world.till().give(world.cart("0"), 7).await.unwrap();
+            // Without a commit mark, as on macOS, the node first waits out its old leases.
+            let till = world.till();
+            let gift = till.give(world.cart("0"), 7).timeout(60 * SECOND);
+            gift.await.unwrap();
             until_items(&world.cart("0"), &[7]).await;
         };
         let backup = world.prints("backup a.jsonl --max-rate 1", "global/till is new");
