@@ -81,7 +81,7 @@ fn print(value: &impl Serialize) -> serde_json::Result<String> {
     serde_json::to_string(value)
 }
 
-pub(crate) fn check_nesting(text: &str) -> serde_json::Result<()> {
+fn check_nesting(text: &str) -> serde_json::Result<()> {
     let (mut bytes, mut depth, mut is_in_string) = (text.bytes(), 0, false);
     while let Some(byte) = bytes.next() {
         match byte {

@@ -65,7 +65,7 @@ fn each_type_of_the_reference_is_read_as_it_was_printed() {
     assert_read_back("string", &('\0'..'\u{200}').collect::<String>());
     assert_read_back("{0:u64,1:string}", &(1_u64, "a".to_owned()));
     assert_read_back("{0:option<u64>}", &Some(1_u64));
-    assert_read_back("json", &r#"{"b":[1,"] \""],"a":1e400}"#.to_owned());
+    assert_read_back("json", &r#"{"b":[1,"] \""],"a":1e300}"#.to_owned());
     assert_read_back(
         "actor<Cart>",
         &("\0nshop/carts\0ann".to_owned(), 0_u64, 0_u64),
@@ -133,6 +133,32 @@ fn json_as_people_send_it_has_one_archive() {
         ("u8", "-0", "0"),
         ("f64", "1", "1.0"),
         ("bool", r#""true""#, "true"),
+        ("bool", r#""True""#, "true"),
+        (
+            "timestamp",
+            r#""2026-12-24T19:30:00+0130""#,
+            r#""2026-12-24T18:00:00Z""#,
+        ),
+        (
+            "timestamp",
+            r#""2026-12-24T17:00:00-01""#,
+            r#""2026-12-24T18:00:00Z""#,
+        ),
+        (
+            "json",
+            r#"[{"a":"a"},{"a":{"a":"\":"}}]"#,
+            r#"[{"a":"a"},{"a":{"a":"\":"}}]"#,
+        ),
+        (
+            "json",
+            "[18446744073709551615,0.30000000000000004,1e20,-0.0]",
+            "[18446744073709551615,0.30000000000000004,1e20,-0.0]",
+        ),
+        (
+            "serde",
+            "123456789012345678901234567890",
+            "123456789012345678901234567890",
+        ),
         ("decimal", "12.50", r#""12.50""#),
         ("vec<u8>", r#""-_8""#, r#""+/8=""#),
         ("json", "{ \"a b\" :\n [1, 2] }", r#"{"a b":[1,2]}"#),
@@ -148,6 +174,40 @@ fn json_as_people_send_it_has_one_archive() {
         ),
     ] {
         assert_eq!(reprinted(schema, json).as_deref(), Ok(printed), "{json}");
+    }
+}
+
+#[test]
+fn an_older_or_a_newer_client_is_read_as_such_a_node_would_be() {
+    #[message]
+    struct Line {
+        sku: String,
+        #[ignorable]
+        count: u8,
+        #[ignorable]
+        share: f32,
+        #[ignorable]
+        is_gift: bool,
+        #[ignorable]
+        note: String,
+        #[ignorable]
+        photo: Vec<u8>,
+        #[ignorable]
+        tags: BTreeSet<String>,
+        #[ignorable]
+        prices: BTreeMap<String, u8>,
+        #[ignorable]
+        names: BTreeMap<u8, String>,
+    }
+
+    let layout = layout::<Line>();
+    let read = |json| read_as(layout, json).map(|it| layout.json(&it).unwrap());
+    let empty = r#"{"sku":"tea","count":0,"share":0.0,"is_gift":false,"note":"","photo":"","tags":[],"prices":{},"names":[]}"#;
+    for json in [r#"{"sku":"tea"}"#, r#"{"sku":"tea","coupon":null}"#] {
+        assert_eq!(read(json).as_deref(), Ok(empty), "{json}");
+    }
+    for (json, pointer) in [("{}", "/sku"), (r#"{"sku":"tea","coupon":0}"#, "/coupon")] {
+        assert_eq!(read(json).unwrap_err().pointer, pointer);
     }
 }
 
@@ -200,6 +260,33 @@ fn an_error_names_the_field_and_the_cause() {
             "`/a` is given twice",
         ),
         ("map<u8,u8>", "[[1,1],[2,1],[1.0,2]]", "`/2` is given twice"),
+        (
+            "json",
+            r#"[{"a":1, "\u0061" :2}]"#,
+            r#"has the key "\u0061" twice"#,
+        ),
+        (
+            "serde",
+            r#"{"a":{"b":1},"a":2}"#,
+            r#"has the key "a" twice"#,
+        ),
+        (
+            "json",
+            "[123456789012345678901234567890]",
+            "would be rounded",
+        ),
+        ("json", "0.1234567890123456789012", "would be rounded"),
+        ("json", "1e-400", "would be rounded"),
+        (
+            "timestamp",
+            r#""2026-12-24T19:00:00 01:00""#,
+            "write `+` as `%2B`",
+        ),
+        (
+            "timestamp",
+            r#""2026-12-24T19:00:00+010""#,
+            "a time with an offset",
+        ),
         ("set<string>", r#"["a","b","a"]"#, "`/2` is given twice"),
         (
             "string",

@@ -7,10 +7,12 @@
 //! ```text
 //! reader   checks JSON against a layout, and turns it into a `Parsed` value
 //! tokens   lets serde_json check the syntax, and splits an array or an object into its values
+//! any_json checks a field that holds any JSON
 //! texts    parses numbers, times, ids and bytes from their texts
 //! value    `Parsed`, a value without its Rust type, and the code that writes its archive
 //! ```
 
+mod any_json;
 mod reader;
 mod texts;
 mod tokens;

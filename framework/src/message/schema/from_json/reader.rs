@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use super::tokens::{self, Token, Tokens};
 use super::value::Parsed;
-use super::{JsonError, texts};
+use super::{JsonError, any_json, texts};
 use crate::message::schema::layout::{LaidField, LaidVariant, Layout, Structure};
 
 /// The greatest number of values in one text, including the omitted fields that are filled in. Each
@@ -49,7 +49,9 @@ impl JsonReader {
             }
             (Structure::Plain, _) => texts::plain(layout, json),
             (Structure::Text, _) => text(json).map(Parsed::Text),
-            (_, "json" | "serde") => Ok(Parsed::Text(json.compact()?.into())),
+            (_, word @ ("json" | "serde")) => {
+                any_json::compact(json, word == "json").map(|it| Parsed::Text(it.into()))
+            }
             _ if layout.is_ref() => actor_ref(json),
             (Structure::StoredAs(number), "nonzero") => match self.value(number, json)? {
                 Parsed::Signed(0) | Parsed::Unsigned(0) => Err(JsonError::new("must not be 0")),
@@ -160,6 +162,10 @@ impl JsonReader {
         for (name, json) in json.object().ok_or_else(no_object)? {
             let name = name.string().ok_or_else(no_object)?;
             let Some((index, field)) = open().find(|(_, it)| it.name == name) else {
+                // A newer client may leave an `Option` empty that this program lacks (E4).
+                if json.is_null() {
+                    continue;
+                }
                 return Err(unknown_field(open().map(|(_, it)| &*it.name)).within(name));
             };
             if values[index].is_some() {
@@ -172,6 +178,7 @@ impl JsonReader {
             let json = match supplied(field) {
                 Some((_, text)) => tokens::document(text.as_bytes())?,
                 None if matches!(&*field.layout.word, "option" | "()") => Token::NULL,
+                None if field.is_ignorable => empty(&field.layout),
                 None => return Err(JsonError::new("is missing")),
             };
             self.value(&field.layout, json)
@@ -182,6 +189,18 @@ impl JsonReader {
         };
         values.into_iter().zip(fields).map(complete).collect()
     }
+}
+
+/// Returns the value of an ignorable field that an older client lacks (E3).
+fn empty(layout: &Layout) -> Token<'static> {
+    Token::new(match (&layout.structure, &*layout.word) {
+        (_, "bool") => "false",
+        (Structure::Text, _) => r#""""#,
+        (Structure::List(element), "vec") if element.word == "u8" => r#""""#,
+        (Structure::List(entry), "map") if entry.structure.parts()[0].word == "string" => "{}",
+        (Structure::List(_), _) => "[]",
+        _ => "0",
+    })
 }
 
 fn text(json: Token<'_>) -> Result<Cow<'_, str>, JsonError> {

@@ -27,7 +27,7 @@ pub(super) fn plain(layout: &Layout, json: Token<'_>) -> Read {
     let is_in_range = |is_finite| is_finite || matches!(text, "NaN" | "inf" | "-inf");
     let (bits, expected) = match &*layout.word {
         "()" => (json.is_null().then_some(0), "null"),
-        "bool" => (text.parse::<bool>().ok().map(u128::from), "true or false"),
+        "bool" => (boolean(text).map(u128::from), "true or false"),
         "char" => {
             let letter = json.string().and_then(|it| it.parse::<char>().ok());
             (letter.map(u128::from), "a string of one character")
@@ -46,6 +46,15 @@ pub(super) fn plain(layout: &Layout, json: Token<'_>) -> Read {
     };
     bits.map(Unsigned)
         .ok_or_else(|| JsonError::must_be(expected))
+}
+
+/// Also reads the words that Python writes into a query.
+fn boolean(text: &str) -> Option<bool> {
+    match text {
+        "true" | "True" => Some(true),
+        "false" | "False" => Some(false),
+        _ => None,
+    }
 }
 
 fn integer(text: &str, is_signed: bool, size: usize) -> Read {
@@ -96,11 +105,11 @@ pub(super) fn stored_form(word: &str, json: Token<'_>) -> Option<Read> {
         ),
         "timestamp" => (
             |it| with_offset(it).map(|(parts, _)| Parts(parts)),
-            r#"a time with an offset, such as "2026-12-24T18:00:00Z""#,
+            r#"a time with an offset, such as "2026-12-24T18:00:00Z"; in a URL, write `+` as `%2B`"#,
         ),
         "offset_timestamp" => (
             offset_timestamp,
-            r#"a time with an offset, such as "2026-12-24T19:00:00+01:00""#,
+            r#"a time with an offset, such as "2026-12-24T19:00:00+01:00"; in a URL, write `+` as `%2B`"#,
         ),
         _ => return None,
     };
@@ -254,11 +263,21 @@ fn with_offset(text: &str) -> Option<(Vec<Parsed<'static>>, i128)> {
     let (local, offset) = text.split_at(text.rfind(['Z', 'z', '+', '-'])?);
     let east = match offset.split_at(1) {
         ("Z" | "z", "") => 0,
-        ("+", offset) => clock(offset).filter(|it| it.1 == 0)?.0,
-        ("-", offset) => -clock(offset).filter(|it| it.1 == 0)?.0,
+        ("+", offset) => offset_seconds(offset)?,
+        ("-", offset) => -offset_seconds(offset)?,
         _ => return None,
     };
     Some((timestamp(local, east)?, east))
+}
+
+/// Reads `HH:MM`, and also `HHMM` and `HH`, which ISO 8601 allows.
+fn offset_seconds(text: &str) -> Option<i128> {
+    if text.contains(':') {
+        return clock(text).filter(|it| it.1 == 0).map(|it| it.0);
+    }
+    let (hours, minutes) = text.split_at_checked(2)?;
+    let minutes = if minutes.is_empty() { "00" } else { minutes };
+    Some(two_digits(hours, 25)? * 3600 + two_digits(minutes, 59)? * 60)
 }
 
 fn offset_timestamp(text: &str) -> Option<Parsed<'static>> {

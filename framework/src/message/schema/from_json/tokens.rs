@@ -9,7 +9,6 @@ use serde::de::{Deserializer as _, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::JsonError;
-use crate::message::codec::json::{NESTING_MAX, check_nesting};
 use crate::runtime::text::without_bom;
 
 /// The text of one JSON value. Its syntax is checked, and it has no white space around it.
@@ -30,6 +29,11 @@ pub(super) fn document(bytes: &[u8]) -> Result<Token<'_>, JsonError> {
 
 impl<'a> Token<'a> {
     pub(super) const NULL: Self = Self("null");
+
+    /// Takes a text that is known to be one valid value.
+    pub(super) fn new(text: &'a str) -> Self {
+        Self(text)
+    }
 
     pub(super) fn is_null(self) -> bool {
         self.0 == "null"
@@ -64,39 +68,9 @@ impl<'a> Token<'a> {
         Some(members.into_iter())
     }
 
-    /// Returns the JSON without white space, for a field that holds any JSON.
-    pub(super) fn compact(self) -> Result<String, JsonError> {
-        let too_deep = |_| JsonError::new(format!("is nested more than {NESTING_MAX} levels deep"));
-        check_nesting(self.0).map_err(too_deep)?;
-        let mut compact = String::with_capacity(self.0.len());
-        let (mut letters, mut string_start) = (self.0.chars(), None);
-        while let Some(letter) = letters.next() {
-            if string_start.is_none() && letter.is_ascii_whitespace() {
-                continue;
-            }
-            compact.push(letter);
-            match (letter, string_start) {
-                ('"', None) => string_start = Some(compact.len() - 1),
-                ('"', Some(start)) => {
-                    string_start = None;
-                    Token(&compact[start..]).check_not_reserved()?;
-                }
-                ('\\', _) => compact.extend(letters.next()),
-                _ => {}
-            }
-        }
-        Ok(compact)
-    }
-
-    /// Refuses the strings that `serde_json` reserves. After a key with this prefix, `serde_json`
-    /// may parse a string as further JSON, which would bypass the check of the nesting.
-    fn check_not_reserved(self) -> Result<(), JsonError> {
-        match self.string() {
-            Some(text) if !text.starts_with("$serde_json::private::") => Ok(()),
-            _ => Err(JsonError::new(
-                "has a string that is no Unicode, or begins with `$serde_json::private::`",
-            )),
-        }
+    /// Returns the JSON text, with its quotes if it is a string.
+    pub(super) fn text(self) -> &'a str {
+        self.0
     }
 }
 
