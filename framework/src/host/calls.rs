@@ -85,15 +85,27 @@ fn saved_form(
     Ok(Body::from_buf(archive))
 }
 
-/// Returns the methods of the actors with this name. With `only_pub`, leaves out those that a
-/// client may not call. The list is empty if the system has not registered the name.
-pub fn methods_of(system: &System, name: &RefName, only_pub: bool) -> Vec<OwnMethod> {
+/// Returns the methods of the actors with this name, each with a name by which it is called. A
+/// renamed method comes twice. With `only_pub`, leaves out those that a client may not call. The
+/// list is empty if the system has not registered the name.
+pub fn methods_of(
+    system: &System,
+    name: &RefName,
+    only_pub: bool,
+) -> Vec<(&'static str, OwnMethod)> {
     let Some(interface) = system.interface_of(name) else {
         return Vec::new();
     };
     let mut methods = (interface.methods)();
     methods.retain(|it| !only_pub || !interface.is_private(it.id));
-    methods
+    let mut named: Vec<_> = methods.iter().map(|it| (it.name, *it)).collect();
+    for (present, stored) in interface.renamed {
+        // Callers of the stored name must keep their method.
+        let is_free = (interface.renamed.iter()).all(|it| it.1 != *present);
+        let method = methods.iter().find(|it| is_free && it.name == *stored);
+        named.extend(method.map(|it| (*present, *it)));
+    }
+    named
 }
 
 /// Calls one of the [methods](methods_of) of the actor with a name, whose type the caller does not

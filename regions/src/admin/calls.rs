@@ -83,7 +83,7 @@ pub(crate) enum JsonCallEnd {
 }
 
 enum Callable {
-    Actor(OwnMethod),
+    Actor(&'static str, OwnMethod),
     #[cfg(feature = "workflows")]
     Workflow(WorkflowMethod),
 }
@@ -155,7 +155,7 @@ impl AdminNode {
         let (node, timeout) = (self.parts()?, call.timeout);
         let idempotency_key = call.idempotency_key.as_deref();
         let end = match method {
-            Callable::Actor(method) => {
+            Callable::Actor(_, method) => {
                 let call = EncodedCall {
                     method,
                     arguments,
@@ -204,7 +204,10 @@ impl AdminNode {
             return Ok(methods.iter().cloned().map(Callable::Workflow).collect());
         }
         let methods = methods_of(&node.app, &name.refs.of(""), !rights.has_private_methods);
-        Ok(methods.into_iter().map(Callable::Actor).collect())
+        Ok(methods
+            .into_iter()
+            .map(|(name, it)| Callable::Actor(name, it))
+            .collect())
     }
 }
 
@@ -227,7 +230,7 @@ fn choose(mut methods: Vec<Callable>, name: &str, typed: &str) -> Result<Callabl
 impl Callable {
     fn name(&self) -> &str {
         match self {
-            Self::Actor(method) => method.name,
+            Self::Actor(name, _) => name,
             #[cfg(feature = "workflows")]
             Self::Workflow(method) => &method.name,
         }
@@ -236,7 +239,7 @@ impl Callable {
     /// Returns the comment, the arguments and the reply.
     fn signature(&self) -> (&'static str, &'static Schema, &'static Schema) {
         match self {
-            Self::Actor(method) => {
+            Self::Actor(_, method) => {
                 let (comment, arguments) = comment_and_arguments(method.arguments.schema);
                 (comment, arguments, method.reply.schema)
             }
