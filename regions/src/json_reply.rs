@@ -30,6 +30,7 @@ pub(crate) enum CallEnd {
 }
 
 /// The type of a method's reply, with all that is needed to print such a reply as JSON.
+#[derive(Clone)]
 pub(crate) struct ReplyForm {
     layout: Layout,
     /// The type of the reply, or that of the innermost `Ok` if it is a `Result`.

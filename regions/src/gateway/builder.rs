@@ -9,7 +9,10 @@ use axum::extract::{FromRequestParts, Request, State};
 use axum::routing::{MethodFilter, on};
 use quorate::host::JsonStyle;
 use serde_json::Value;
+use tokio::time::Instant;
 
+use super::memory::MemoryBudget;
+use super::metrics::RouteMetrics;
 use super::openapi;
 use super::operation::Operation;
 use super::problem::LoggedRoute;
@@ -58,6 +61,22 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
         self.operations(routes.operations, routes.target)
     }
 
+    /// Lets the function that [`write_once`](Self::write_once) has added last also take a request
+    /// without an `Idempotency-Key`. The function then gets a new key each time.
+    ///
+    /// # Panics
+    ///
+    /// If the gateway has no route yet.
+    #[track_caller]
+    pub fn allow_missing_key(mut self) -> Self {
+        let operation = self.operations.last_mut();
+        operation
+            .expect("`allow_missing_key` follows its route")
+            .0
+            .allow_missing_key();
+        self
+    }
+
     /// Sets the time limit of each call and each function. The default is 20 s.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
@@ -78,7 +97,8 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
     ///
     /// A route has a mistake, such as a type that has no JSON.
     pub fn openapi(&self, title: &str, version: &str) -> Result<Value, GatewayError> {
-        let operations: Vec<_> = self.operations.iter().map(|it| &it.0).collect();
+        let served = self.served();
+        let operations: Vec<_> = served.iter().map(|it| &it.0).collect();
         openapi::document(&operations, self.style, title, version)
     }
 
@@ -91,9 +111,9 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
     /// not registered.
     pub fn router(self, cluster: &Cluster) -> Result<Router<S>, GatewayError> {
         self.openapi("", "")?;
-        let mut router = Router::new();
-        for (operation, identify) in self.operations {
-            let route = route(operation, cluster, self.timeout, self.style)?;
+        let (mut router, memory) = (Router::new(), MemoryBudget::new());
+        for (operation, identify) in self.served() {
+            let route = route(operation, cluster, memory.clone(), self.timeout, self.style)?;
             let filter = if route.operation.kind.is_get() {
                 MethodFilter::GET
             } else {
@@ -101,13 +121,29 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
             };
             let path = route.operation.path.clone();
             let handler = move |State(state): State<S>, request: Request| async move {
-                let (mut head, body) = request.into_parts();
+                let (began, (mut head, body)) = (Instant::now(), request.into_parts());
                 let user = identify(&mut head, &state).await;
-                route.answer(user, Request::from_parts(head, body)).await
+                route
+                    .answer(user, Request::from_parts(head, body), began)
+                    .await
             };
             router = router.route(&path, on(filter, handler));
         }
         Ok(router)
+    }
+
+    /// Returns the listed operations, and a second one for each renamed method. If another route
+    /// has the method's new path, its clients keep that route.
+    fn served(&self) -> Vec<(Operation, Identify<S>)> {
+        let is_free = |path: &String| self.operations.iter().all(|it| it.0.path != *path);
+        let renamed = self.operations.iter().filter_map(|(operation, identify)| {
+            let renamed = Operation {
+                path: operation.renamed_path.clone().filter(is_free)?,
+                ..operation.clone()
+            };
+            Some((renamed, Arc::clone(identify)))
+        });
+        self.operations.iter().cloned().chain(renamed).collect()
     }
 
     pub(super) fn operations<X: FromRequestParts<S> + Send + 'static>(
@@ -125,16 +161,17 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
 fn route(
     operation: Operation,
     cluster: &Cluster,
+    memory: MemoryBudget,
     timeout: Duration,
     style: JsonStyle,
 ) -> Result<Arc<Route>, GatewayError> {
     let check = operation.check_name.as_ref();
     let is_confined = check.map_or(Ok(false), |check| check(cluster.system()));
+    let is_confined = is_confined.map_err(|why| GatewayError::new(&operation, why))?;
     Ok(Arc::new(Route {
-        logged: LoggedRoute {
-            path: operation.path.clone(),
-            is_confined: is_confined.map_err(|why| GatewayError::new(&operation, why))?,
-        },
+        logged: LoggedRoute::new(operation.path.clone(), is_confined),
+        metrics: RouteMetrics::new(&operation),
+        memory,
         arguments: &operation.arguments.own().layout,
         operation,
         system: cluster.system().clone(),

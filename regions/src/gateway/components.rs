@@ -110,19 +110,30 @@ impl Components {
         })
     }
 
-    /// Describes an object, from the name, the comment and the type of each field.
-    pub(super) fn object<'a>(
+    /// Describes the body of a request for a method.
+    pub(super) fn arguments<'a>(
         &mut self,
-        fields: impl Iterator<Item = (&'a str, &'a str, &'a Schema)>,
+        arguments: impl Iterator<Item = (&'a str, &'a Schema)>,
     ) -> Described {
         let (mut properties, mut required) = (Map::new(), Vec::new());
-        for (name, comment, schema) in fields {
-            properties.insert(name.to_owned(), described(self.of(schema)?, comment));
+        for (name, schema) in arguments {
+            properties.insert(name.to_owned(), self.of(schema)?);
             required.extend((!is_optional(schema)).then_some(name));
         }
-        Ok(
-            json!({ "type": "object", "properties": properties, "required": required, "additionalProperties": false }),
-        )
+        Ok(object(properties, &required, false))
+    }
+
+    /// Describes a struct or a variant with named fields. It is open, because a generated client
+    /// would otherwise refuse a reply that has gained a field.
+    fn named_fields(&mut self, fields: &[SchemaField]) -> Described {
+        let (mut properties, mut required) = (Map::new(), Vec::new());
+        for field in fields.iter().filter(|it| !it.is_private) {
+            let value = described(self.of(field.schema)?, field.comment);
+            properties.insert(field.name.to_owned(), value);
+            required
+                .extend((!is_optional(field.schema) && !field.is_ignorable).then_some(field.name));
+        }
+        Ok(object(properties, &required, true))
     }
 
     fn named(&mut self, name: RustName, comment: &str, schema: &Schema) -> Described {
@@ -145,6 +156,7 @@ impl Components {
     /// still differ, for example in which fields are private. For the second of such types, this
     /// returns the definition itself instead of a reference.
     fn component(&mut self, name: &str, definition: Value) -> Value {
+        let name = &in_ascii(name);
         let known = self
             .schemas
             .entry(name)
@@ -167,10 +179,7 @@ impl Components {
         match fields {
             [only] if only.name == "0" => shown(only),
             [first, ..] if first.name == "0" => tuple(fields.iter().map(shown)),
-            _ => {
-                let shown = fields.iter().filter(|it| !it.is_private);
-                self.object(shown.map(|it| (it.name, it.comment, it.schema)))
-            }
+            _ => self.named_fields(fields),
         }
     }
 
@@ -206,20 +215,22 @@ impl Components {
             "()" => only_null(),
             "bool" => json!({ "type": "boolean" }),
             "char" => json!({ "type": "string", "minLength": 1, "maxLength": 1 }),
-            "f32" | "f64" => {
-                json!({ "anyOf": [{ "type": "number" }, { "type": "string", "enum": ["NaN", "inf", "-inf"] }] })
-            }
+            "f32" => json!({ "type": "number", "format": "float" }),
+            "f64" => json!({ "type": "number", "format": "double" }),
             "u64" | "u128" if self.style.quotes_wide_integers => text("pattern", "^[0-9]+$"),
             "i64" | "i128" if self.style.quotes_wide_integers => text("pattern", "^-?[0-9]+$"),
             "u8" => integer(0, u8::MAX),
             "u16" => integer(0, u16::MAX),
-            "u32" => integer(0, u32::MAX),
+            "u32" => {
+                json!({ "type": "integer", "format": "int64", "minimum": 0, "maximum": u32::MAX })
+            }
             "i8" => integer(i8::MIN, i8::MAX),
             "i16" => integer(i16::MIN, i16::MAX),
             "i32" => integer(i32::MIN, i32::MAX),
-            // Many tools would round the bounds of the wider types.
-            "u64" | "u128" => json!({ "type": "integer", "minimum": 0 }),
-            "i64" | "i128" => json!({ "type": "integer" }),
+            // Many tools would round the bounds of the wider types. Generators know no format above
+            // `int64`, and take any other for 32 bits.
+            "u64" | "u128" => json!({ "type": "integer", "format": "int64", "minimum": 0 }),
+            "i64" | "i128" => json!({ "type": "integer", "format": "int64" }),
             "json" | "serde" => json!({}),
             "date" | "uuid" | "ipv4" | "ipv6" => text("format", word),
             "timestamp" | "offset_timestamp" => text("format", "date-time"),
@@ -283,12 +294,32 @@ fn only_null() -> Value {
     json!({ "type": "null" })
 }
 
-fn integer<T: Into<Value>>(min: T, max: T) -> Value {
-    json!({ "type": "integer", "minimum": min.into(), "maximum": max.into() })
+fn integer<T: Into<i32>>(min: T, max: T) -> Value {
+    json!({ "type": "integer", "format": "int32", "minimum": min.into(), "maximum": max.into() })
 }
 
 fn tagged(name: &str, content: &Value) -> Value {
-    json!({ "type": "object", "properties": { name: content }, "required": [name], "additionalProperties": false })
+    object(
+        Map::from_iter([(name.to_owned(), content.clone())]),
+        &[name],
+        false,
+    )
+}
+
+fn object(properties: Map<String, Value>, required: &[&str], is_open: bool) -> Value {
+    json!({ "type": "object", "properties": Value::from(properties), "required": required, "additionalProperties": is_open })
+}
+
+/// Escapes the letters that OpenAPI forbids in the name of a component: `Größe` is `Gr_f6_dfe`.
+fn in_ascii(name: &str) -> String {
+    let escaped = |it: char| {
+        if it.is_ascii() {
+            it.to_string()
+        } else {
+            format!("_{:x}", u32::from(it))
+        }
+    };
+    name.chars().map(escaped).collect()
 }
 
 fn tuple(parts: impl Iterator<Item = Described>) -> Described {

@@ -5,6 +5,7 @@ use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::http::{HeaderValue, header};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::{BoxFuture, select};
@@ -17,6 +18,8 @@ use quorate::{CallError, ExitReason};
 use super::operation::RouteAnswer;
 use super::problem::{Handled, HttpProblem, with_media_type};
 use super::route::Route;
+use super::write_timeout::with_write_timeout;
+use crate::node::Stopping;
 
 pub(super) const MEDIA_TYPE: &str = "text/event-stream";
 /// The time after which a subscription ends, so that the extractor checks its user again.
@@ -67,20 +70,26 @@ impl<T: Encodable, E: Encodable> StreamReply for Result<ReplyStream<T>, E> {
 
 /// Answers with an event for each item. The last event is `end` or `problem`.
 pub(super) fn stream(route: Arc<Route>, items: StreamItems) -> Response {
+    let stopping = route.stopping.clone();
+    let items = items.take_until(stopping.clone());
     let events = stream::unfold(Some((route, items)), async |open| {
         let (route, mut items) = open?;
         let json = match items.next().await {
-            None => return Some((Event::default().event("end").data("null"), None)),
             Some(item) => item
                 .map_err(|it| cut_off(&it))
                 .and_then(|it| route.item(it)),
+            None if items.take_result().is_some() => {
+                let why = "the stream is cut off, because its node stops";
+                Err(HttpProblem::new(503, "unavailable", Handled::Yes, why))
+            }
+            None => return Some((Event::default().event("end").data("null"), None)),
         };
         Some(match json {
             Ok(json) => (Event::default().data(json), Some((route, items))),
             Err(problem) => (route.problem_event(problem), None),
         })
     });
-    respond(events.boxed())
+    respond(events.boxed(), stopping)
 }
 
 /// Answers with the events of a subscription, once that has begun.
@@ -90,15 +99,16 @@ pub(super) async fn subscription(
 ) -> RouteAnswer {
     let (position, events) = tokio::select! {
         biased;
-        () = route.stopping.clone() => return Ok(try_again()),
+        () = route.stopping.clone() => return Ok(try_again(RETRY)),
         begun = tokio::time::timeout(route.timeout, begin) => begun.map_err(|_| CallError::Timeout)??,
     };
     // Send the starting position as an id. Otherwise a client that reconnects before its first
     // event would start at a later position, and miss events.
     let first = Event::default().event("begin").id(position.to_string());
     let first = first.retry(RETRY).data(format!("\"{position}\""));
+    let stopping = route.stopping.clone();
     let end = select(
-        route.stopping.clone(),
+        stopping.clone(),
         Box::pin(tokio::time::sleep(SUBSCRIPTION_MAX)),
     );
     let events = stream::unfold(Some((route, events)), async |open| {
@@ -118,25 +128,34 @@ pub(super) async fn subscription(
         stream::once(ready(first))
             .chain(events.take_until(end))
             .boxed(),
+        stopping,
     ))
 }
 
 /// Turns a temporary failure into an empty event stream that asks the client to reconnect. After an
 /// error status, an `EventSource` would give up for ever.
 pub(super) fn for_event_source(response: Response) -> Response {
-    match response.status().as_u16() {
-        429 | 503 | 504 => try_again(),
-        _ => response,
+    if !matches!(response.status().as_u16(), 429 | 503 | 504) {
+        return response;
     }
+    let pause = response.headers().get(header::RETRY_AFTER);
+    let seconds = pause.and_then(|it| it.to_str().ok()?.parse::<u32>().ok());
+    try_again(RETRY.max(Duration::from_secs(seconds.unwrap_or(0).into())))
 }
 
-fn try_again() -> Response {
-    with_media_type(format!("retry: {}\n\n", RETRY.as_millis()), MEDIA_TYPE)
+fn try_again(pause: Duration) -> Response {
+    with_media_type(format!("retry: {}\n\n", pause.as_millis()), MEDIA_TYPE)
 }
 
-fn respond(events: BoxStream<'static, Event>) -> Response {
+fn respond(events: BoxStream<'static, Event>, stopping: Stopping) -> Response {
     let events = Sse::new(events.map(Ok::<_, Infallible>));
-    events.keep_alive(KeepAlive::default()).into_response()
+    let mut response = events.keep_alive(KeepAlive::default()).into_response();
+    let headers = response.headers_mut();
+    // Without this header, nginx holds events back until its buffer is full.
+    headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
+    // A client that has stopped reading would otherwise keep an idle connection after the end.
+    headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
+    response.map(|body| with_write_timeout(body, stopping))
 }
 
 fn cut_off(error: &StreamError) -> HttpProblem {

@@ -16,6 +16,7 @@ use super::problem::{Handled, HttpProblem};
 use super::route::{Route, RouteCall};
 use super::target::{MakeTarget, Target};
 use crate::json_reply::REFUSED_ARGUMENTS;
+use crate::os::random;
 
 type Work = BoxFuture<'static, Result<Result<Body, EncodeError>, HandlerError>>;
 
@@ -80,7 +81,9 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
         F: Future<Output = Result<R, HandlerError>> + Send + 'static,
     {
         let target = Arc::new(move |it: &X| Target::without_key(user(it)));
-        let begin = move |system, extracted, key, body: &Body| {
+        let begin = move |system, extracted, key: Option<String>, body: &Body| {
+            let key =
+                key.unwrap_or_else(|| format!("http:{:016x}{:016x}", random::u64(), random::u64()));
             Some(function(system, extracted, key, read_value(body)?))
         };
         self.function(
@@ -96,7 +99,7 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
         self,
         (path, kind, body): (&str, OperationKind, &'static Schema),
         target: MakeTarget<X>,
-        begin: impl Fn(System, X, String, &Body) -> Option<F> + Send + Sync + 'static,
+        begin: impl Fn(System, X, Option<String>, &Body) -> Option<F> + Send + Sync + 'static,
     ) -> Self
     where
         X: FromRequestParts<S> + Send + 'static,
@@ -107,13 +110,14 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
             let (system, body) = (call.route.system.clone(), call.route.read(&call.input)?);
             let extracted = call.user.extracted.downcast();
             let extracted = *extracted.expect("a route has one extractor");
-            let work = begin(system, extracted, call.idempotency_key, &body);
+            let key = Some(call.idempotency_key).filter(|it| !it.is_empty());
+            let work = begin(system, extracted, key, &body);
             let work = work.ok_or_else(|| HttpProblem::invalid_input(REFUSED_ARGUMENTS))?;
             Ok(Box::pin(async { work.await.map(|it| archive_value(&it)) }))
         };
         let is_once = matches!(kind, OperationKind::PostOnce);
         let handler: RouteHandler =
-            Box::new(move |call| Box::pin(run(Arc::clone(&call.route), is_once, begin(call))));
+            Arc::new(move |call| Box::pin(run(Arc::clone(&call.route), is_once, begin(call))));
         let operation = Operation {
             is_function: true,
             ..Operation::new(path.to_owned(), kind, ("", body, schema_of::<R>()), handler)

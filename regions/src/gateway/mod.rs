@@ -68,12 +68,16 @@
 // - `operation`: one route as the program has listed it, and its mistakes.
 // - `target`: the user and the actor of a request.
 // - `route`: takes a request to its handler. `problem` has the error responses.
-// - `events`: streams and subscriptions as server-sent events.
+// - `memory`: the bound on decoded requests; `metrics` counts the answers.
+// - `events`: streams and subscriptions as server-sent events; `write_timeout` drops their client
+//   if it stops reading.
 // - `openapi`: the document; `components` has the JSON Schemas of its types.
 mod builder;
 mod components;
 mod events;
 mod functions;
+mod memory;
+mod metrics;
 mod openapi;
 mod operation;
 mod problem;
@@ -82,6 +86,7 @@ mod routes;
 mod target;
 #[cfg(feature = "workflows")]
 mod workflows;
+mod write_timeout;
 
 pub use self::builder::{Gateway, GatewayError};
 pub use self::routes::Routes;

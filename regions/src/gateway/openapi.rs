@@ -69,9 +69,7 @@ fn describe(operation: &Operation, components: &mut Components) -> Result<Value,
         }
     } else {
         let body = match operation.arguments {
-            Schema::Arguments(..) => {
-                components.object(operation.open_arguments().map(|(name, it)| (name, "", it)))?
-            }
+            Schema::Arguments(..) => components.arguments(operation.open_arguments())?,
             body => components.of(body)?,
         };
         whole["requestBody"] =
@@ -81,7 +79,12 @@ fn describe(operation: &Operation, components: &mut Components) -> Result<Value,
         let about =
             "A new text for each request, such as a UUID, and the same one when you repeat it.";
         parameters.push(described(
-            parameter("Idempotency-Key", "header", true, &text),
+            parameter(
+                "Idempotency-Key",
+                "header",
+                !operation.allows_missing_key,
+                &text,
+            ),
             about,
         ));
     }
@@ -160,7 +163,7 @@ fn problem_details() -> Value {
         "type": "object",
         "properties": {
             "title": text("The name of the status."),
-            "status": { "type": "integer" },
+            "status": { "type": "integer", "format": "int32" },
             "code": text("The kind of the problem, such as `invalid_input`."),
             "handled": described(handled, "Whether the method has run for this request. With an Idempotency-Key, `yes` says that this answer is final; after `no`, an earlier request with the key may still have run."),
             "detail": text("An explanation for people."),

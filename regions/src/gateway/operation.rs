@@ -1,6 +1,7 @@
 //! [`Operation`]: one route as the program has listed it, without the types of its actor.
 
 use std::any::Any;
+use std::sync::Arc;
 
 use axum::response::Response;
 use futures_util::future::BoxFuture;
@@ -15,16 +16,21 @@ use crate::json_reply::{ReplyForm, is, is_ref, is_stream};
 
 pub(super) type RouteAnswer = Result<Response, HttpProblem>;
 pub(super) type RouteHandler =
-    Box<dyn Fn(RouteCall) -> BoxFuture<'static, RouteAnswer> + Send + Sync>;
-type SupplyValue = Box<dyn Fn(&dyn Any) -> Result<Body, EncodeError> + Send + Sync>;
+    Arc<dyn Fn(RouteCall) -> BoxFuture<'static, RouteAnswer> + Send + Sync>;
+type SupplyValue = Arc<dyn Fn(&dyn Any) -> Result<Body, EncodeError> + Send + Sync>;
 
 /// Checks that a name is registered, and returns whether some of its actors are *confined*, so that
 /// their data must stay in certain regions.
-pub(super) type CheckName = Box<dyn Fn(&System) -> Result<bool, String> + Send + Sync>;
+pub(super) type CheckName = Arc<dyn Fn(&System) -> Result<bool, String> + Send + Sync>;
 
+#[derive(Clone)]
 pub(super) struct Operation {
     pub(super) path: String,
+    /// The path with the present name of a renamed method. `path` has the stored name.
+    pub(super) renamed_path: Option<String>,
     pub(super) kind: OperationKind,
+    /// Whether a `PostOnce` also takes a request without an `Idempotency-Key`.
+    pub(super) allows_missing_key: bool,
     /// Whether this runs a function of the program rather than a method of an actor.
     pub(super) is_function: bool,
     pub(super) comment: &'static str,
@@ -58,6 +64,7 @@ pub(super) enum OperationKind {
 }
 
 /// An argument that the program supplies, from the value of its extractor.
+#[derive(Clone)]
 pub(super) struct SuppliedArgument {
     pub(super) name: &'static str,
     pub(super) layout: &'static Layout,
@@ -83,7 +90,9 @@ impl Operation {
     ) -> Self {
         let mut operation = Self {
             path,
+            renamed_path: None,
             kind,
+            allows_missing_key: false,
             is_function: false,
             comment,
             arguments,
@@ -101,6 +110,13 @@ impl Operation {
 
     pub(super) fn refuse(&mut self, why: impl Into<String>) {
         self.mistake.get_or_insert_with(|| why.into());
+    }
+
+    pub(super) fn allow_missing_key(&mut self) {
+        if self.kind != OperationKind::PostOnce {
+            self.refuse("`allow_missing_key` follows `post_once`, `write_once` or `signal`");
+        }
+        self.allows_missing_key = true;
     }
 
     /// Refuses a type with an opaque part, whose layout is unknown. Even a private opaque field is

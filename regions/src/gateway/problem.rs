@@ -7,7 +7,7 @@ use axum::body::{Body, to_bytes};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use quorate::durable::SaveError;
-use quorate::host::{FailedCall, JsonError};
+use quorate::host::{FailedCall, JsonError, LogLimiter};
 use quorate::streams::SubscriptionError;
 use quorate::{CallError, ExitReason, HandlerError};
 use serde::Serialize;
@@ -19,6 +19,8 @@ use crate::os::random;
 pub(super) const MEDIA_TYPE: &str = "application/problem+json";
 /// The longest text of an extractor's rejection that becomes the `detail` of a problem.
 const REJECTION_BYTES_MAX: usize = 4 << 10;
+/// The failures of one route in each 10 s that are all logged.
+const LOGGED_IN_FULL: u64 = 8;
 
 /// Whether the method has run. With an idempotency key, `Yes` says that this answer is final.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
@@ -55,10 +57,44 @@ struct Details {
 
 /// The facts about a route that are needed to log its failures.
 pub(super) struct LoggedRoute {
-    pub(super) path: String,
+    path: String,
     /// Whether some actors of the route's name must keep their data in certain regions. The text of
     /// a failure may then contain data that must stay out of this node's log (J4).
-    pub(super) is_confined: bool,
+    is_confined: bool,
+    /// These count apart, so that a flood of temporary failures hides no fault of the program.
+    temporary: LogLimiter,
+    others: LogLimiter,
+}
+
+impl LoggedRoute {
+    pub(super) fn new(path: String, is_confined: bool) -> Self {
+        Self {
+            path,
+            is_confined,
+            temporary: LogLimiter::in_full(LOGGED_IN_FULL),
+            others: LogLimiter::in_full(LOGGED_IN_FULL),
+        }
+    }
+
+    /// Logs a failure and returns its id, unless it is one of a flood.
+    fn log(&self, failure: &Details) -> Option<String> {
+        let last_10s = match failure.status {
+            503 | 504 => self.temporary.count(),
+            _ => self.others.count(),
+        }?;
+        let id = format!("{:016x}", random::u64());
+        let is_shown = !(self.is_confined && failure.may_have_data);
+        tracing::warn!(
+            target: "quorate::gateway",
+            id,
+            route = self.path,
+            status = failure.status,
+            last_10s,
+            error = if is_shown { &failure.detail } else { "(confined)" },
+            "a request of HTTP has failed"
+        );
+        Some(id)
+    }
 }
 
 impl HttpProblem {
@@ -131,20 +167,17 @@ impl HttpProblem {
     pub(super) fn into_json(self, route: &LoggedRoute) -> String {
         let mut details = self.0;
         if details.is_private {
-            let id = format!("{:016x}", random::u64());
-            let detail =
-                format!("the request has failed; the server's log has the reason under {id}");
-            let error = std::mem::replace(&mut details.detail, detail);
-            let is_shown = !(route.is_confined && details.may_have_data);
-            tracing::warn!(
-                target: "quorate::gateway",
-                id,
-                route = route.path,
-                status = details.status,
-                error = if is_shown { &error } else { "(confined)" },
-                "a request of HTTP has failed"
-            );
-            details.instance = Some(format!("urn:quorate:problem:{id}"));
+            let id = route.log(&details);
+            details.detail = match &id {
+                Some(id) => {
+                    format!("the request has failed; the server's log has the reason under {id}")
+                }
+                None => {
+                    "the request has failed like many others; the server's log has some of them"
+                        .to_owned()
+                }
+            };
+            details.instance = id.map(|id| format!("urn:quorate:problem:{id}"));
         }
         serde_json::to_string(&details).expect("texts and numbers have JSON")
     }

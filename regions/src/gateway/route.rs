@@ -8,12 +8,16 @@ use axum::body::Bytes;
 use axum::extract::{FromRequest as _, Query, Request};
 use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
+use percent_encoding::percent_decode_str;
 use quorate::System;
 use quorate::host::{Body, EncodeError, JsonStyle, Layout};
 use quorate::streams::Position;
 use serde_json::Value;
+use tokio::time::Instant;
 
 use super::events;
+use super::memory::MemoryBudget;
+use super::metrics::RouteMetrics;
 use super::operation::{Operation, OperationKind, RouteAnswer};
 use super::problem::{Handled, HttpProblem, LoggedRoute, with_media_type};
 use super::target::RouteUser;
@@ -23,12 +27,16 @@ use crate::node::Stopping;
 /// The query parameter for a token (RFC 6750), which the gateway leaves to the program's extractor.
 /// It is needed because an `EventSource` cannot send headers.
 const TOKEN_PARAMETER: &str = "access_token";
+/// The parameter in which the common polyfills of `EventSource` send the header `Last-Event-ID`.
+const LAST_ID_PARAMETER: &str = "lastEventId";
 
 /// An operation on a running node.
 pub(super) struct Route {
     pub(super) operation: Operation,
     pub(super) arguments: &'static Layout,
     pub(super) logged: LoggedRoute,
+    pub(super) metrics: RouteMetrics,
+    pub(super) memory: MemoryBudget,
     pub(super) system: System,
     pub(super) stopping: Stopping,
     pub(super) timeout: Duration,
@@ -40,7 +48,7 @@ pub(super) struct RouteCall {
     pub(super) route: Arc<Route>,
     pub(super) user: RouteUser,
     pub(super) input: RouteInput,
-    /// The idempotency key to pass to the actor, or an empty string if the operation takes none.
+    /// The idempotency key to pass to the actor, or an empty string if the request has none.
     pub(super) idempotency_key: String,
     /// The position after which a subscription begins.
     pub(super) after: Position,
@@ -58,6 +66,7 @@ impl Route {
         self: Arc<Self>,
         user: Result<RouteUser, Response>,
         request: Request,
+        began: Instant,
     ) -> Response {
         let mut response = match user {
             Ok(user) => {
@@ -66,6 +75,7 @@ impl Route {
             }
             Err(rejection) => HttpProblem::of_rejection(rejection, &self.logged).await,
         };
+        self.metrics.note_answer(response.status(), began.elapsed());
         if self.operation.kind == OperationKind::Events {
             response = events::for_event_source(response);
         }
@@ -82,6 +92,7 @@ impl Route {
         } else {
             (read_body(request).await?, Position::NOW)
         };
+        let memory = self.memory.reserve(&json).await?;
         let supplied = self.operation.supplied.iter().map(|it| {
             let archive = (it.value)(&*user.extracted).map_err(|it| it.to_string())?;
             let json = it.layout.json_as(archive.as_bytes(), JsonStyle::default());
@@ -98,14 +109,26 @@ impl Route {
             idempotency_key: idempotency_key.unwrap_or_default(),
             after,
         };
-        (self.operation.handler)(call).await
+        let Some(memory) = memory else {
+            return (self.operation.handler)(call).await;
+        };
+        // The decoded request outlasts a disconnection, so a task keeps its memory reserved.
+        let route = Arc::clone(self);
+        let task = tokio::spawn(quorate::host::erased(async move {
+            let _memory = memory;
+            (route.operation.handler)(call).await
+        }));
+        (task.await).map_err(|it| HttpProblem::internal(Handled::Maybe, it.to_string()))?
     }
 
-    /// Returns the `Idempotency-Key` without its quotes, if the operation needs one.
+    /// Returns the `Idempotency-Key` without its quotes, if the operation takes one.
     fn sent_key(&self, headers: &HeaderMap) -> Result<Option<Vec<u8>>, HttpProblem> {
         let mut all = headers.get_all("idempotency-key").iter();
         let why = match (self.operation.kind, all.next().map(unquoted), all.next()) {
             (OperationKind::PostOnce, Some(key), None) if !key.is_empty() => return Ok(Some(key)),
+            (OperationKind::PostOnce, None, _) if self.operation.allows_missing_key => {
+                return Ok(None);
+            }
             (OperationKind::PostOnce, ..) => {
                 "this request needs one header `Idempotency-Key`, with a new text such as a UUID; keep that text when you repeat the request"
             }
@@ -128,21 +151,29 @@ impl Route {
         if self.operation.is_function || (request.uri().query().is_none() && !is_events) {
             return Ok((Bytes::from_static(b"{}"), Position::NOW));
         }
+        // The parser below would replace such bytes, and so make different texts equal.
+        let decoded = percent_decode_str(request.uri().query().unwrap_or_default()).decode_utf8();
+        decoded.map_err(|_| HttpProblem::invalid_input("the query must be encoded as UTF-8"))?;
         let query = Query::<Vec<(String, String)>>::try_from_uri(request.uri());
         let Query(parameters) = query.map_err(|it| HttpProblem::invalid_input(it.body_text()))?;
         let is_argument = |name| self.operation.open_arguments().any(|it| it.0 == name);
-        let (mut members, mut after) = (Vec::new(), None);
+        let (mut members, mut after, mut last_id) = (Vec::new(), None, None);
         for (name, text) in parameters {
             if is_events && name == "after" {
                 after = Some(text);
+            } else if is_events && name == LAST_ID_PARAMETER && !is_argument(LAST_ID_PARAMETER) {
+                last_id = Some(text).filter(|it| !it.is_empty());
             } else if name != TOKEN_PARAMETER || is_argument(TOKEN_PARAMETER) {
                 members.push(format!("{}:{}", Value::from(name), Value::from(text)));
             }
         }
-        let last_id = request.headers().get("last-event-id");
-        let last_id = last_id.filter(|it| is_events && !it.is_empty());
-        let last_id = last_id.map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
-        let after = last_id.or(after).map_or(Ok(Position::NOW), |it| it.parse());
+        let header = request.headers().get("last-event-id");
+        let header = header.filter(|it| is_events && !it.is_empty());
+        let header = header.map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
+        let after = header
+            .or(last_id)
+            .or(after)
+            .map_or(Ok(Position::NOW), |it| it.parse());
         let after = after.map_err(|it| HttpProblem::invalid_input(it.to_string()))?;
         Ok((format!("{{{}}}", members.join(",")).into(), after))
     }

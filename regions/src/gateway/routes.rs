@@ -82,7 +82,23 @@ impl<N, X: 'static> Routes<N, X> {
                 extracted.expect("all routes of a name have one extractor"),
             ))
         };
-        operation.supply(argument, schema_of::<T>(), Box::new(value));
+        operation.supply(argument, schema_of::<T>(), Arc::new(value));
+        self
+    }
+
+    /// Lets the route that was listed last also take a request without an `Idempotency-Key`. Such a
+    /// request runs each time that it arrives. So a [`post`](Self::post) can become a
+    /// [`post_once`](Self::post_once) while its older clients keep working.
+    ///
+    /// # Panics
+    ///
+    /// If no method is listed yet.
+    #[track_caller]
+    pub fn allow_missing_key(mut self) -> Self {
+        let operation = self.operations.last_mut();
+        operation
+            .expect("`allow_missing_key` follows its route")
+            .allow_missing_key();
         self
     }
 }
@@ -125,10 +141,14 @@ impl<A: Actor + HasMethods, X: 'static> Routes<Name<A>, X> {
     /// [once](quorate::Request::once), however often its user repeats the request.
     pub fn post_once<M: ArchivedMethod<Actor = A>>(self, _: MethodName<A, M>) -> Self {
         let (finder, method) = (self.finder(), M::own());
-        let handler: RouteHandler = Box::new(move |call| {
+        let handler: RouteHandler = Arc::new(move |call| {
             Box::pin(async move {
                 let (route, key) = (&call.route, &call.idempotency_key);
                 let (actor, arguments) = (finder.find(&call)?, route.read(&call.input)?);
+                if key.is_empty() {
+                    let reply = request::<M>(route, &actor, &arguments)?.await?;
+                    return route.reply(M::archive_reply(&reply));
+                }
                 // Validate the arguments here. If the actor refused them, its error would not tell
                 // the client that the method has not run.
                 drop(request::<M>(route, &actor, &arguments)?);
@@ -150,7 +170,7 @@ impl<A: Actor + HasMethods, X: 'static> Routes<Name<A>, X> {
         M: ArchivedMethod<Actor = A, Reply: StreamReply>,
     {
         let finder = self.finder();
-        let handler: RouteHandler = Box::new(move |call| {
+        let handler: RouteHandler = Arc::new(move |call| {
             Box::pin(async move {
                 let route = Arc::clone(&call.route);
                 let items = match ask::<M>(finder, call).await?.split() {
@@ -173,7 +193,7 @@ impl<A: Actor + HasMethods, X: 'static> Routes<Name<A>, X> {
         T: Encodable + Clone + Sync,
     {
         let finder = self.finder();
-        let handler: RouteHandler = Box::new(move |call| {
+        let handler: RouteHandler = Arc::new(move |call| {
             Box::pin(async move {
                 let actor = finder.find(&call)?;
                 let RouteCall {
@@ -208,7 +228,7 @@ impl<A: Actor + HasMethods, X: 'static> Routes<Name<A>, X> {
 
     fn plain<M: ArchivedMethod<Actor = A>>(self, kind: OperationKind) -> Self {
         let finder = self.finder();
-        let handler: RouteHandler = Box::new(move |call| {
+        let handler: RouteHandler = Arc::new(move |call| {
             Box::pin(async move {
                 let route = Arc::clone(&call.route);
                 route.reply(M::archive_reply(&ask::<M>(finder, call).await?))
@@ -228,6 +248,8 @@ impl<A: Actor + HasMethods, X: 'static> Routes<Name<A>, X> {
         let (comment, arguments) = comment_and_arguments(method.arguments.schema);
         let path = format!("{}/{}", self.prefix, method.name);
         let mut operation = Operation::new(path, kind, (comment, arguments, reply), handler);
+        operation.renamed_path =
+            (M::NAME != method.name).then(|| format!("{}/{}", self.prefix, M::NAME));
         if kind.is_get() && M::IS_MUT {
             operation.refuse("a GET must change nothing, and its method takes `&mut self`; let it take `&self`, or list it by `post`");
         }
@@ -266,7 +288,7 @@ impl<A: Actor> Finder<A> {
 }
 
 pub(super) fn check_name<A: Actor>(name: Name<A>, has_keys: bool) -> CheckName {
-    Box::new(move |system: &System| {
+    Arc::new(move |system: &System| {
         let names = NodeNames::of(system)?;
         Ok(if has_keys {
             names.keyed(name)?.all_places()?.has_confined()

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use quorate::message::Storable;
 
 use super::operation::{Operation, OperationKind, RouteHandler};
+use super::problem::{Handled, HttpProblem};
 use super::route::respond;
 use super::routes::{Routes, check_name};
 use super::target::Target;
+use crate::json_reply::CallEnd;
 use crate::workflow::{Signal, Workflow, WorkflowCall, WorkflowMethod};
 
 impl<I: Storable, O: Storable, E: Storable, X: 'static> Routes<Workflow<I, O, E>, X> {
@@ -43,8 +45,14 @@ impl<I: Storable, O: Storable, E: Storable, X: 'static> Routes<Workflow<I, O, E>
         self.list_request(OperationKind::PostRepeatable, WorkflowMethod::cancel())
     }
 
-    /// Lists the GET `status`, which returns the stage and the open steps.
+    /// Lists the GET `status`, which returns the stage. Its list of open steps is always empty.
     pub fn status(self) -> Self {
+        self.list_request(OperationKind::Get, WorkflowMethod::stage())
+    }
+
+    /// As [`status`](Self::status), with the names of the open steps. Use it only if no such name
+    /// has anything that the user must not see, such as the id of another person.
+    pub fn status_with_steps(self) -> Self {
         self.list_request(OperationKind::Get, WorkflowMethod::status())
     }
 
@@ -71,7 +79,7 @@ fn operation(
         (method.comment, method.arguments, method.reply),
         Arc::new(method),
     );
-    let handler: RouteHandler = Box::new(move |call| {
+    let handler: RouteHandler = Arc::new(move |call| {
         let method = Arc::clone(&method);
         Box::pin(async move {
             let (route, target) = (&call.route, &call.user.target);
@@ -80,11 +88,17 @@ fn operation(
                 actors: &target.keyed(&route.system, name)?,
                 id: &target.key()?,
                 arguments: route.read(&call.input)?,
-                idempotency_key: (kind == OperationKind::PostOnce).then_some(&call.idempotency_key),
+                idempotency_key: Some(&*call.idempotency_key).filter(|it| !it.is_empty()),
                 timeout: route.timeout,
                 style: route.style,
             };
-            respond(method.call(request).await)
+            match method.call(request).await {
+                // A workflow keeps neither of these answers, so a repetition can succeed.
+                CallEnd::Handler(error) if matches!(error.status(), 404 | 503) => {
+                    Err(HttpProblem::returned(&error, Handled::No))
+                }
+                end => respond(end),
+            }
         })
     });
     Operation {

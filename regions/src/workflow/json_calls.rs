@@ -33,7 +33,9 @@ enum Action {
     Start(SoleArgument),
     Signal(&'static str, SoleArgument),
     Cancel,
-    Status,
+    Status {
+        shows_steps: bool,
+    },
     /// The name of the kind, and the types of its output and its error.
     Outcome(&'static str, [&'static Schema; 2]),
 }
@@ -100,7 +102,17 @@ impl WorkflowMethod {
             comment: "Returns the stage of the workflow, and the steps that it waits for.",
             arguments: NO_ARGUMENTS,
             reply: WorkflowStatus::SCHEMA,
-            action: Action::Status,
+            action: Action::Status { shows_steps: true },
+        }
+    }
+
+    /// As `status`, without the names of steps.
+    #[cfg(feature = "gateway")]
+    pub(crate) fn stage() -> Self {
+        Self {
+            comment: "Returns the stage of the workflow.",
+            action: Action::Status { shows_steps: false },
+            ..Self::status()
         }
     }
 
@@ -140,8 +152,12 @@ impl WorkflowMethod {
                 }
             }
             Action::Cancel => actor.cancel().timeout(timeout).await,
-            Action::Status => {
-                let status = archive_value(&replied(actor.status().timeout(timeout).await)?);
+            Action::Status { shows_steps } => {
+                let mut status = replied(actor.status().timeout(timeout).await)?;
+                if !shows_steps {
+                    status.open_steps.clear();
+                }
+                let status = archive_value(&status);
                 let status = status.map_err(|it| CallEnd::Unprinted(it.to_string()))?;
                 return Ok(ReplyForm::whole(self.reply).print(&status, call.style));
             }
