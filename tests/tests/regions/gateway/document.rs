@@ -29,7 +29,7 @@ fn the_document_has_the_names_and_comments_of_the_code_and_nothing_private() {
     let arguments = &pay["requestBody"]["content"]["application/json"]["schema"];
     assert_eq!(
         arguments["properties"],
-        json!({ "cents": { "type": "integer", "minimum": 0 } })
+        json!({ "cents": { "type": "integer", "format": "int64", "minimum": 0 } })
     );
     assert!(
         pay["responses"]["409"]
@@ -40,11 +40,11 @@ fn the_document_has_the_names_and_comments_of_the_code_and_nothing_private() {
         "description": "The proof of a payment.",
         "type": "object",
         "properties": {
-            "total": { "type": "integer", "minimum": 0, "description": "The sum of all payments." },
+            "total": { "type": "integer", "format": "int64", "minimum": 0, "description": "The sum of all payments." },
             "payer": { "type": "string" },
         },
         "required": ["total", "payer"],
-        "additionalProperties": false,
+        "additionalProperties": true,
     });
     assert_eq!(schemas["Receipt"], receipt);
     let signal = &document["paths"]["/loans/{id}/signal/approval"]["post"];
@@ -74,6 +74,25 @@ fn generic_types_and_the_paths_of_resources_get_names_of_their_own() {
     assert_eq!(id("/pages", "get"), "get_pages");
     assert_eq!(id("/pages/{id}", "get"), "get_pages_by_id");
     assert_eq!(id("/pages/{id}", "post"), "post_pages_by_id");
+}
+
+#[test]
+fn each_number_has_a_format_and_a_field_that_an_older_server_lacks_is_not_required() {
+    #[message]
+    struct Größe {
+        small: u16,
+        count: u32,
+        share: f64,
+        #[ignorable]
+        cents: i64,
+    }
+
+    let gateway = Gateway::<()>::new().write("/a", async |_, _: User, it: Größe| Ok(it));
+    let document = gateway.openapi("a", "1").unwrap();
+    let size = &document["components"]["schemas"]["Gr_f6_dfe"];
+    let formats = ["small", "count", "share", "cents"].map(|it| &size["properties"][it]["format"]);
+    assert_eq!(formats, ["int32", "int64", "double", "int64"]);
+    assert_eq!(size["required"], json!(["small", "count", "share"]));
 }
 
 #[test]
@@ -124,6 +143,10 @@ fn a_route_that_would_be_unsafe_or_cannot_work_is_refused_with_its_remedy() {
                 .routes(pay())
                 .write("/w/pay", async |_, _: User, (): ()| Ok(())),
             "/w/pay takes the same requests",
+        ),
+        (
+            new().routes(pay().allow_missing_key()),
+            "`allow_missing_key` follows `post_once`",
         ),
         (
             new().routes(at("/w/:id").get(|it| it.total)),

@@ -2,11 +2,13 @@
 //!
 //! - `program`: the actors and the routes.
 //! - `requests`, `events`, `workflows`: the answers of the gateway; `faults` disturbs them.
+//! - `clients`: clients of other ages and languages; `load`: floods and large requests.
 //! - `missing_keys`: the answers for a key that was not created.
 //! - `document`: the OpenAPI document, and the mistakes in a list of routes.
 //! - `commands`: `quorate methods` and `quorate call`.
 //! - `clusters`: both kinds of calls in clusters that are distant, full, confined or changing.
 
+mod clients;
 #[cfg(feature = "slow")]
 mod clusters;
 mod commands;
@@ -14,6 +16,7 @@ mod document;
 mod events;
 #[cfg(feature = "slow")]
 mod faults;
+mod load;
 mod missing_keys;
 pub(crate) mod program;
 mod requests;

@@ -114,6 +114,17 @@ impl Wallet {
         Ok(cx.stream(futures_util::stream::iter(items)))
     }
 
+    /// Streams for ever.
+    pub(crate) fn tick(&mut self, cx: &mut Context<Self>) -> ReplyStream<u64> {
+        cx.stream(futures_util::stream::repeat(self.0))
+    }
+
+    #[was = "top_up"]
+    pub(crate) fn deposit(&mut self, cents: u64) -> u64 {
+        self.0 += cents;
+        self.0
+    }
+
     /// Removes a payment, and returns a text of this length.
     pub(crate) fn prune(&mut self, number: u64, length: u32, cx: &mut Context<Self>) -> String {
         cx.remove(PAYMENTS, &number).stage();
@@ -174,6 +185,11 @@ impl FromRequestParts<()> for User {
                 challenge,
                 "a secret outage",
             )),
+            "hasty" => Err((
+                StatusCode::TOO_MANY_REQUESTS,
+                [(header::RETRY_AFTER, "60")],
+                "slow down",
+            )),
             user => Ok(Self {
                 name: user.split('@').next().unwrap_or(user).to_owned(),
                 place: user.split_once('@').map(|it| it.1.to_owned()),
@@ -196,7 +212,10 @@ pub(crate) fn gateway() -> Gateway {
         .post_once(|it| it.fail)
         .post_once(|it| it.prune)
         .events(|it| it.payments)
-        .stream(|it| it.count);
+        .stream(|it| it.count)
+        .stream(|it| it.tick)
+        .post_once(|it| it.deposit)
+        .allow_missing_key();
     let plain = Routes::keyed(WALLETS, "/plain", own_wallet).post(|it| it.fail);
     let treasury = Routes::singleton(TREASURY, "/treasury", |it: &User| {
         Target::without_key(&it.name)
@@ -210,11 +229,14 @@ pub(crate) fn gateway() -> Gateway {
         .routes(wallet)
         .routes(plain)
         .routes(treasury)
+        .routes(Routes::workflows(LOANS, "/staff/{id}", own_loan).status_with_steps())
         .routes(loans.start().signal(APPROVAL).cancel().status().outcome())
         .read("/reserve", async |bank: System, _: User| {
             Ok(bank.singleton(TREASURY).total(None).await?)
         })
         .write_once("/donate", |it: &User| it.name.clone(), donate)
+        .write_once("/give", |it: &User| it.name.clone(), donate)
+        .allow_missing_key()
         .write_once("/plainly", |it: &User| it.name.clone(), plainly)
 }
 

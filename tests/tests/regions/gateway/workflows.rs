@@ -28,8 +28,9 @@ fn a_user_starts_signals_and_follows_only_their_own_workflows() {
         assert_eq!(start("car", 500).await, (200, json!(true)));
         assert_eq!(start("car", 500).await, (200, json!(false)));
         assert_eq!(problem(start("car", 501).await), "409 refused yes");
-        let waiting = json!({ "stage": "Waiting", "open_steps": ["approval"] });
-        assert_eq!(ann.get("/loans/car/status").await, (200, waiting));
+        let waiting = |steps: &[&str]| (200, json!({ "stage": "Waiting", "open_steps": steps }));
+        assert_eq!(ann.get("/loans/car/status").await, waiting(&[]));
+        assert_eq!(ann.get("/staff/car/status").await, waiting(&["approval"]));
         assert_eq!(ann.get("/loans/car/outcome").await, (200, Value::Null));
 
         let (bob, approval, yes) = (
@@ -39,11 +40,11 @@ fn a_user_starts_signals_and_follows_only_their_own_workflows() {
         );
         assert_eq!(
             problem(bob.get("/loans/car/status").await),
-            "404 refused yes"
+            "404 refused no"
         );
         assert_eq!(
             problem(bob.post(approval, "k", yes).await),
-            "404 refused yes"
+            "404 refused no"
         );
         for _ in 0..2 {
             assert_eq!(ann.post(approval, "k", yes).await, (200, json!(true)));
