@@ -23,7 +23,7 @@ fn check(page: &str, Block { kind, text }: &Block) -> Result<(), String> {
                 ".ci/guides does not use this file",
             )
         }
-        "python" | "ts" => require(
+        "python" | "ts" | "js" | "nginx" => require(
             read(".ci/gateway").contains(page),
             ".ci/gateway does not run this page",
         ),
