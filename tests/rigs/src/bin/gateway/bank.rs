@@ -11,46 +11,50 @@ use axum::http::request::Parts;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use quorate::durable::Table;
-use quorate::streams::{Events, Position};
+use quorate::streams::{Events, Position, ReplyStream};
 use quorate_regions::gateway::{Gateway, Routes, Target};
 use quorate_regions::prelude::*;
 use quorate_regions::workflows::{Signal, Steps, Workflow};
 use rigs::Outcome;
 use serde::{Deserialize, Serialize};
 
-static WALLETS: Name<Wallet> = Name::new("wallets");
+use crate::versions::Version;
+
+pub(crate) static WALLETS: Name<Wallet> = Name::new("wallets");
 static PAYMENTS: Table<u64, Receipt> = Table::new("payments");
 static APPROVAL: Signal<bool> = Signal::new("approval");
 static LOANS: Workflow<u32, u32> = Workflow::new("loans").signals(&[&APPROVAL]);
 
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// Keeps the deposits of a fuzzer from overflowing.
+const TOTAL_MAX: u64 = 1 << 53;
 
 /// The state of a wallet after a payment.
 #[message]
 #[derive(Clone, Default, Serialize)]
-struct Receipt {
+pub(crate) struct Receipt {
     /// The number of payments so far.
-    number: u64,
-    total: u64,
+    pub(crate) number: u64,
+    pub(crate) total: u64,
 }
 
 #[message]
 #[derive(Serialize, Deserialize)]
-struct Line {
+pub(crate) struct Line {
     sku: String,
     count: u32,
     note: Option<String>,
 }
 
 #[message]
-enum Declined {
+pub(crate) enum Declined {
     Empty,
     OverLimit { limit: u32 },
 }
 
 /// A value of each kind of type.
 #[message]
-struct Sample {
+pub(crate) struct Sample {
     numbers: (u8, i64, i128, NonZero<u16>),
     float: f64,
     letter: char,
@@ -66,7 +70,7 @@ struct Sample {
 }
 
 #[actor]
-struct Wallet(#[autosaved] Receipt);
+pub(crate) struct Wallet(#[autosaved] Receipt);
 
 #[actor]
 impl Wallet {
@@ -80,6 +84,12 @@ impl Wallet {
         self.0.number += 1;
         cx.append(PAYMENTS, &self.0).stage();
         Ok(self.0.clone())
+    }
+
+    pub(crate) fn deposit(&mut self, cents: u64) -> Receipt {
+        self.0.number += 1;
+        self.0.total = self.0.total.saturating_add(cents).min(TOTAL_MAX);
+        self.0.clone()
     }
 
     pub(crate) fn balance(&self) -> Receipt {
@@ -100,6 +110,20 @@ impl Wallet {
         sample
     }
 
+    /// Counts the elements of a list, slowly.
+    pub(crate) async fn weigh(&self, list: serde_json::Value) -> u64 {
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        list.as_array().map_or(self.0.number, |it| it.len() as u64)
+    }
+
+    /// Streams for ever.
+    pub(crate) fn babble(&mut self, cx: &mut Context<Self>) -> ReplyStream<String> {
+        cx.stream(futures_util::stream::repeat(format!(
+            "{:10000}",
+            self.0.number
+        )))
+    }
+
     pub(crate) async fn payments(
         &self,
         after: Position,
@@ -117,7 +141,7 @@ async fn lend(w: Steps, cents: u32) -> Result<u32, String> {
 }
 
 /// A user, whose token is their name. An `EventSource` has it in the query.
-struct User(String);
+pub(crate) struct User(pub(crate) String);
 
 impl<S: Sync> FromRequestParts<S> for User {
     type Rejection = HandlerError;
@@ -125,31 +149,34 @@ impl<S: Sync> FromRequestParts<S> for User {
     async fn from_request_parts(request: &mut Parts, _: &S) -> Result<Self, HandlerError> {
         let header = request.headers.get("authorization");
         let token = header.and_then(|it| it.to_str().ok()?.strip_prefix("Bearer "));
-        let token = token.or_else(|| request.uri.query()?.strip_prefix("access_token="));
+        let mut parameters = request.uri.query().unwrap_or_default().split('&');
+        let token = token.or_else(|| parameters.find_map(|it| it.strip_prefix("access_token=")));
         let user = token.map(|it| Self(it.to_owned()));
         user.ok_or_else(|| HandlerError::new(401, "sign in first"))
     }
 }
 
-pub(crate) fn gateway() -> Gateway {
+pub(crate) fn gateway(version: Version) -> Gateway {
     let wallet = Routes::keyed(WALLETS, "/wallet", |it: &User| Target::new(&it.0, [&it.0]))
         .post_once(|it| it.pay)
         .get(|it| it.balance)
         .get(|it| it.is_due)
         .post(|it| it.quote)
         .post(|it| it.echo)
+        .post(|it| it.weigh)
+        .stream(|it| it.babble)
         .events(|it| it.payments);
     let own_loan = |(user, Path(id)): &(User, Path<String>)| Target::new(&user.0, [&user.0, id]);
     let loans = Routes::workflows(LOANS, "/loans/{id}", own_loan);
     let loans = loans.start().signal(APPROVAL).cancel().status().outcome();
-    Gateway::new().routes(wallet).routes(loans)
+    version.add_route(Gateway::new().routes(wallet).routes(loans))
 }
 
-pub(crate) async fn serve(address: &str) -> Outcome {
+pub(crate) async fn serve(address: &str, version: Version) -> Outcome {
     tracing_subscriber::fmt().with_ansi(false).init();
     let node = Cluster::builder(Config::load("regions.toml")?).keyed(WALLETS, |_| Wallet::spec());
     let cluster = node.workflow(LOANS, lend).join().await?;
-    let routes = (gateway().router(&cluster)?)
+    let routes = (gateway(version).router(&cluster)?)
         .merge(by_hand().with_state(cluster.system().clone()))
         .route("/ready", get(async || "ready"));
     let server = axum::serve(tokio::net::TcpListener::bind(address).await?, routes);

@@ -1,51 +1,74 @@
-//! Generated clients repeat payments, and a browser follows them, while each node is killed and one
-//! is shut down. Then schemathesis sends whatever the document allows, and what it forbids.
+//! Generated clients repeat payments, and a browser follows them, all behind nginx. The nodes
+//! have three versions of the program. Each is killed, one is shut down, and then all are killed at
+//! once. At last, schemathesis sends whatever the document allows, and what it forbids.
 
+use std::fs::read_to_string;
 use std::path::Path;
 use std::process::{Child, Stdio};
+use std::time::Duration;
 
 use rigs::Outcome;
 use rigs::live_page::browser::Browser;
 use rustix::process::Signal;
 use serde_json::json;
 
+use crate::nginx::Nginx;
 use crate::node::{Node, command};
 use crate::{PATIENCE, until};
 
-/// The user of each client, its interpreter and its program.
-const CLIENTS: [(&str, &str, &str); 2] = [
-    ("typescript", "node", "pay.js"),
-    ("python", "python", "pay.py"),
+/// The user of each client, and its command.
+const CLIENTS: [(&str, &[&str]); 4] = [
+    ("typescript", &["node", "pay.js"]),
+    ("python", &["python", "pay.py"]),
+    ("java", &["java", "Pay"]),
+    ("go", &["./pay"]),
 ];
-const FOLLOW: &str = "window.seen = []; window.connections = 0;
-    const source = new EventSource('/wallet/payments?access_token=python');
-    source.addEventListener('begin', () => window.connections++);
-    source.onmessage = event => window.seen.push(JSON.parse(event.data).number);";
+/// Several times the pause after which an `EventSource` connects again.
+const OUTAGE: Duration = Duration::from_secs(5);
+/// Follows the payments with the guide's function, by the browser's own class and by the polyfill.
+/// Then makes a payment, which needs a preflight. `PROXY` and `GUIDE` are defined in front of it.
+const FOLLOW: &str = "
+    window.seen = [[], []];
+    [EventSource, EventSourcePolyfill].forEach((source, index) => {
+        const follow = new Function('EventSource', GUIDE + '; return follow')(source);
+        const url = new URL('/wallet/payments?access_token=python&after=last-100000', PROXY);
+        follow(url, (receipt) => window.seen[index].push(receipt.number));
+    });
+    const headers = { Authorization: 'Bearer browser', 'Content-Type': 'application/json', 'Idempotency-Key': 'k' };
+    fetch(PROXY + '/wallet/pay', { method: 'POST', headers, body: '{\"cents\":1}' })
+        .then((answer) => (window.paid = answer.ok));";
 
 pub(crate) fn run(dir: &Path, folder: &Path) -> Outcome {
     let mut nodes = Node::start_all(dir, &["east", "south", "west"])?;
-    let urls: Vec<_> = nodes
-        .iter()
-        .map(|it| format!("http://{}", it.http))
-        .collect();
+    let (origin, guide) = (
+        format!("http://{}", nodes[0].http),
+        read_to_string(folder.join("nginx.conf"))?,
+    );
+    let nginx = Nginx::start(dir, &guide, &nodes, &origin)?;
+    let url = format!("http://{}", nginx.http);
     let browser = Browser::start()?;
-    browser.open(&format!("{}/ready", urls[0]))?;
-    browser.run(FOLLOW)?;
+    browser.open(&format!("{origin}/ready"))?;
+    let polyfill = folder.join("node_modules/event-source-polyfill/src/eventsource.js");
+    browser.run(&read_to_string(polyfill)?)?;
+    let constants = json!([url, read_to_string(folder.join("follow.js"))?]);
+    browser.run(&format!("const [PROXY, GUIDE] = {constants}; {FOLLOW}"))?;
     let wait_for = |condition: &str| -> Outcome {
         let waited = browser.wait_until(condition, PATIENCE)?;
         Ok(waited
             .map(drop)
             .ok_or(format!("the browser has waited in vain for {condition}"))?)
     };
-    wait_for("window.connections == 1")?;
+    wait_for("window.paid === true")?;
 
-    let start = |(_, interpreter, program)| {
-        let mut client = command(interpreter);
-        client.arg(program).args(&urls).current_dir(folder);
+    let start = |(_, words): (_, &[&str])| {
+        let mut client = command(words[0]);
+        client.args(&words[1..]).arg(&url).current_dir(folder);
         client.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()
     };
     let clients = CLIENTS.map(start).into_iter();
     let clients: Vec<Child> = clients.collect::<Result<_, _>>()?;
+    // A proxy that holds events back would show none for a long time.
+    wait_for("window.seen.every((it) => it.length > 0)")?;
     let faults = [
         (0, Signal::KILL),
         (1, Signal::KILL),
@@ -57,13 +80,13 @@ pub(crate) fn run(dir: &Path, folder: &Path) -> Outcome {
         nodes[index].end(signal)?;
         await_payments(&nodes[(index + 1) % 3])?;
         nodes[index].restart()?;
-        if index == 0 {
-            wait_for(&format!(
-                "window.connections >= {}",
-                2 + u8::from(signal == Signal::TERM)
-            ))?;
-        }
+        nodes[index].wait_until_ready()?;
     }
+    // Only the proxy answers now, and its errors make an `EventSource` give up.
+    nodes.iter_mut().try_for_each(|it| it.end(Signal::KILL))?;
+    std::thread::sleep(OUTAGE);
+    nodes.iter_mut().try_for_each(Node::restart)?;
+    await_payments(&nodes[0])?;
 
     for ((user, ..), client) in CLIENTS.into_iter().zip(clients) {
         // A client ends when its input is closed, and prints its payments and its failed requests.
@@ -80,16 +103,14 @@ pub(crate) fn run(dir: &Path, folder: &Path) -> Outcome {
         }
     }
     let paid = nodes[0].payments("python").ok_or("no balance")?;
-    wait_for(&format!("window.seen.length >= {paid}"))?;
+    wait_for(&format!("window.seen.every((it) => it.length >= {paid})"))?;
     let seen = browser.run("return window.seen")?;
-    if seen != json!((1..=paid).collect::<Vec<_>>()) {
+    let all: Vec<_> = (1..=paid).collect();
+    if seen != json!([all, all]) {
         return Err(format!("the browser has not got each of {paid} events once: {seen}").into());
     }
-    println!(
-        "the browser: {paid} events in {} connections",
-        browser.run("return window.connections")?
-    );
-    fuzz(folder, &urls[0])
+    println!("the browser and the polyfill: {paid} events each");
+    fuzz(folder, &origin)
 }
 
 /// Waits until each client has made a few more payments.
@@ -116,10 +137,12 @@ fn fuzz(folder: &Path, url: &str) -> Outcome {
         "--max-examples",
         "50",
     ]);
-    // A subscription would keep each of its requests open for five minutes.
+    // These routes would keep each of their requests open.
     fuzzer.args([
         "--exclude-path",
         "/wallet/payments",
+        "--exclude-path",
+        "/wallet/babble",
         "--header",
         "Authorization: Bearer fuzzer",
     ]);

@@ -2,20 +2,26 @@
 //!
 //! ```text
 //! gateway document          prints the OpenAPI document
-//! gateway clients FOLDER    runs the clients in that folder and a browser, and kills nodes
+//! gateway clients FOLDER    runs the clients in that folder and a browser, behind nginx
+//! gateway bounds            sends many large requests, and stops reading streams
 //! gateway cost              compares the processor time with that of routes written by hand
-//! gateway node ADDRESS      runs one node, with the `regions.toml` of the working directory
+//! gateway node HTTP REGION  runs one node, with the `regions.toml` of the working directory
 //! ```
 
 mod bank;
+mod bounds;
 mod clients;
 mod cost;
+mod nginx;
 mod node;
+mod versions;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rigs::Outcome;
+
+use crate::versions::Version;
 
 /// The time limit of each wait, which only a failure should reach.
 const PATIENCE: Duration = Duration::from_mins(2);
@@ -23,11 +29,23 @@ const PATIENCE: Duration = Duration::from_mins(2);
 fn main() -> Outcome {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["document"] => println!("{:#}", bank::gateway().openapi("bank", "1")?),
+        ["document"] => println!(
+            "{:#}",
+            bank::gateway(Version::Present).openapi("bank", "1")?
+        ),
         ["clients", folder] => with_logs(|dir| clients::run(dir, Path::new(folder)))?,
+        ["bounds"] => with_logs(bounds::run)?,
         ["cost"] => with_logs(cost::run)?,
-        ["node", address] => tokio::runtime::Runtime::new()?.block_on(bank::serve(address))?,
-        _ => return Err("usage: gateway document | clients FOLDER | cost | node ADDRESS".into()),
+        ["node", address, region] => {
+            let node = bank::serve(address, Version::of_region(region));
+            tokio::runtime::Runtime::new()?.block_on(node)?;
+        }
+        _ => {
+            return Err(
+                "usage: gateway document | clients FOLDER | bounds | cost | node HTTP REGION"
+                    .into(),
+            );
+        }
     }
     Ok(())
 }

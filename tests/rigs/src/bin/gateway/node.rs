@@ -66,7 +66,7 @@ impl Node {
 
     pub(crate) fn restart(&mut self) -> Outcome {
         self.process = spawn(&self.dir, self.http)?;
-        self.wait_until_ready()
+        Ok(())
     }
 
     /// Returns the number of payments in a user's wallet.
@@ -78,7 +78,7 @@ impl Node {
         balance.ok()?.parse::<serde_json::Value>().ok()?["number"].as_u64()
     }
 
-    fn wait_until_ready(&self) -> Outcome {
+    pub(crate) fn wait_until_ready(&self) -> Outcome {
         until("a node to be ready", || self.payments("probe").is_some())
     }
 }
@@ -96,7 +96,12 @@ fn spawn(dir: &Path, http: SocketAddr) -> Outcome<Child> {
         .append(true)
         .open(dir.join("log"))?;
     let mut node = command(std::env::current_exe()?);
-    node.args(["node", &http.to_string()]).current_dir(dir);
+    let region = dir
+        .file_name()
+        .ok_or("the folder has the name of the region")?;
+    node.args(["node", &http.to_string()])
+        .arg(region)
+        .current_dir(dir);
     Ok(node.stdout(log.try_clone()?).stderr(log).spawn()?)
 }
 
@@ -107,8 +112,8 @@ impl Connection {
         Ok(Self(BufReader::new(stream)))
     }
 
-    /// Returns the body of an answer with the status 200. Each header ends with its line break.
-    pub(crate) fn send(&mut self, line: &str, headers: &str, json: &str) -> Outcome<String> {
+    /// Sends a request, and returns the head of its answer. Each header ends with its line break.
+    pub(crate) fn begin(&mut self, line: &str, headers: &str, json: &str) -> Outcome<String> {
         let request = format!(
             "{line} HTTP/1.1\r\nHost: bank\r\n{headers}Content-Type: application/json\r\n\
              Content-Length: {}\r\n\r\n{json}",
@@ -117,6 +122,17 @@ impl Connection {
         self.0.get_mut().write_all(request.as_bytes())?;
         let mut head = String::new();
         while self.0.read_line(&mut head)? > "\r\n".len() {}
+        Ok(head)
+    }
+
+    /// Returns whether the connection ends within so many further bytes.
+    pub(crate) fn ends_within(self, bytes: u64) -> Outcome<bool> {
+        Ok(std::io::copy(&mut self.0.take(bytes), &mut std::io::sink())? < bytes)
+    }
+
+    /// As `begin`, but returns the body of an answer with the status 200.
+    pub(crate) fn send(&mut self, line: &str, headers: &str, json: &str) -> Outcome<String> {
+        let head = self.begin(line, headers, json)?;
         let length = head
             .lines()
             .find_map(|it| it.strip_prefix("content-length: "));

@@ -1,6 +1,6 @@
-"""Pays through the generated client until the input is closed. Each payment is made at two nodes."""
+"""Pays through the generated client until the input is closed. Each payment is made twice."""
 
-import itertools
+import json
 import select
 import sys
 import time
@@ -11,7 +11,7 @@ from bank_client import AuthenticatedClient
 from bank_client.api.default import wallet_pay
 from bank_client.models import Receipt, WalletPayBody
 
-nodes = itertools.cycle([AuthenticatedClient(url, token="python") for url in sys.argv[1:]])
+bank = AuthenticatedClient(sys.argv[1], token="python")
 paid = failures = 0
 
 
@@ -19,10 +19,10 @@ def pay(key: str, cents: int = 7):
     global failures
     while True:
         try:
-            answer = wallet_pay.sync(client=next(nodes), body=WalletPayBody(cents), idempotency_key=key)
+            answer = wallet_pay.sync(client=bank, body=WalletPayBody(cents), idempotency_key=key)
             if isinstance(answer, Receipt) or answer.status not in (503, 504) or answer.handled == "yes":
                 return answer
-        except httpx.TransportError:
+        except (httpx.TransportError, json.JSONDecodeError):  # An error of the proxy is no JSON.
             pass
         failures += 1
         time.sleep(0.02)

@@ -1,21 +1,22 @@
-// Pays through the generated types until the input is closed. Each payment is made at two nodes.
+// Pays through the generated types until the input is closed. Each payment is made twice.
 
 import createClient from "openapi-fetch";
 import type { components, paths } from "./bank.js";
 
 const headers = { Authorization: "Bearer typescript" };
-const nodes = process.argv.slice(2).map((baseUrl) => createClient<paths>({ baseUrl, headers }));
-let [isOpen, paid, failures, turn] = [true, 0, 0, 0];
+const bank = createClient<paths>({ baseUrl: process.argv[2], headers });
+let [isOpen, paid, failures] = [true, 0, 0];
 process.stdin.on("end", () => (isOpen = false)).resume();
 
 async function pay(key: string): Promise<components["schemas"]["Receipt"]> {
   for (;; failures++) {
-    const answer = await nodes[turn++ % nodes.length]
+    const answer = await bank
       .POST("/wallet/pay", { params: { header: { "Idempotency-Key": key } }, body: { cents: 5 } })
       .catch(() => undefined);
     if (answer?.data) return answer.data;
     const problem = answer?.error;
-    if (problem && (![503, 504].includes(problem.status) || problem.handled === "yes")) {
+    // An error of the proxy has no `handled`.
+    if (problem?.handled && (![503, 504].includes(problem.status) || problem.handled === "yes")) {
       throw new Error(JSON.stringify(problem));
     }
     await new Promise((done) => setTimeout(done, 20));
