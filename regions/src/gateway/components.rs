@@ -88,7 +88,9 @@ impl Components {
             Schema::Of("map", entry) => {
                 json!({ "type": "array", "items": self.of(&Schema::Of("tuple", entry))? })
             }
-            Schema::Of("option", [content]) => json!({ "anyOf": [self.of(content)?, only_null()] }),
+            Schema::Of("option", [content]) => {
+                json!({ "anyOf": [self.of(content)?, { "type": "null" }] })
+            }
             Schema::Of("result", [value, error]) => {
                 json!({ "oneOf": [tagged("Ok", &self.of(value)?), tagged("Err", &self.of(error)?)] })
             }
@@ -290,8 +292,9 @@ pub(super) fn reference(name: &str) -> Value {
     json!({ "$ref": format!("#/components/schemas/{name}") })
 }
 
+/// For the type `null` by itself, OpenAPI Generator writes Go that does not compile.
 fn only_null() -> Value {
-    json!({ "type": "null" })
+    json!({ "const": null })
 }
 
 fn integer<T: Into<i32>>(min: T, max: T) -> Value {
