@@ -9,9 +9,9 @@ use tokio::time::timeout;
 
 use super::problem::{Handled, HttpProblem};
 
-/// The memory of all large requests. One that needs more than this runs alone.
+/// The bytes of memory for all large requests. A request that needs more runs alone.
 const BUDGET: u32 = 128 << 20;
-/// A request below this is not counted, so that it never waits behind large ones.
+/// The estimated size from which a request counts. Smaller requests never wait behind large ones.
 const LARGE: usize = 256 << 10;
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
@@ -48,7 +48,8 @@ impl MemoryBudget {
     }
 }
 
-/// Estimates the memory of a decoded text. Signs within strings count too, which only adds to it.
+/// Estimates the memory of a decoded text. Brackets and commas within strings count too, which only
+/// raises the estimate.
 fn decoded_size(json: &[u8]) -> usize {
     let cost = |byte: &u8| match byte {
         b'{' => OBJECT_COST,

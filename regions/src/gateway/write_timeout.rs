@@ -18,7 +18,8 @@ use crate::node::Stopping;
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The shorter time limit while the node stops, because a planned stop waits for each connection.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
-/// Together, these stay well below the buffer of hyper, which takes 16 pieces and 400 KB.
+/// The limits of the unwritten pieces. They stay well below the buffer of hyper, which takes 16
+/// pieces and 400 KB.
 const PIECES_MAX: usize = 8;
 const PIECE_BYTES_MAX: usize = 16 << 10;
 

@@ -10,7 +10,7 @@ use crate::message::codec::json::NESTING_MAX;
 /// The most significant digits that a language needs to print an `f64`.
 const FLOAT_DIGITS_MAX: usize = 17;
 
-/// Returns the JSON without white space. `is_value` says that it becomes a `serde_json::Value`,
+/// Returns the JSON without white space. `is_value` says that the field is a `serde_json::Value`,
 /// whose numbers have 64 bits.
 pub(super) fn compact(json: Token<'_>, is_value: bool) -> Result<String, JsonError> {
     let (mut rest, mut compact) = (json.text(), String::with_capacity(json.text().len()));
@@ -46,7 +46,7 @@ pub(super) fn compact(json: Token<'_>, is_value: bool) -> Result<String, JsonErr
     Ok(compact)
 }
 
-/// Returns the length of the string, the number, the word or the sign with which valid JSON begins.
+/// Returns the length of the string, the number, the word or the symbol that begins valid JSON.
 fn length_of_first(json: &str) -> usize {
     let is_literal = |it: u8| it.is_ascii_alphanumeric() || b"+-.".contains(&it);
     if !json.starts_with('"') {
