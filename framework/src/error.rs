@@ -103,6 +103,7 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
             (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
             (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)
             | (_, Some(SaveError::TooLarge(_))) => 413,
+            (Some(CallError::NotSaved(error)), _) | (_, Some(error)) if error.is_final() => 500,
             (Some(CallError::KeyReused), _) => 422,
             (Some(CallError::TooManyKeys), _) => 429,
             _ if matches!(any.downcast_ref(), Some(ReadError::Unreadable(_))) => 500,

@@ -7,6 +7,7 @@ use quorate::host::Schema::Named;
 use quorate::host::{Body, FailedCall, JsonStyle, Layout, Schema};
 use quorate::message::Message;
 use quorate::{CallError, HandlerError};
+use serde_json::{Map, Value};
 
 /// The error message for arguments that fit their schema, but that their Rust types cannot decode.
 pub(crate) const REFUSED_ARGUMENTS: &str = "a value has the right form, but its type refuses it; \
@@ -20,13 +21,25 @@ pub(crate) enum CallEnd {
     Error(String),
     Handler(HandlerError),
     /// The JSON of a `SaveError` or a `ReadError`, which is only for operators.
-    Storage(String),
+    Storage(
+        String,
+        #[cfg_attr(not(feature = "gateway"), expect(dead_code))] StorageFault,
+    ),
     /// The reply cannot be converted to JSON. The string says why.
     Unprinted(String),
     /// See [`REFUSED_ARGUMENTS`].
     #[cfg_attr(not(feature = "workflows"), expect(dead_code))]
     RefusedArguments,
     Failed(FailedCall),
+}
+
+/// The kind of a `SaveError` or a `ReadError` that a method has returned.
+pub(crate) enum StorageFault {
+    /// The store has failed, so a repetition may succeed.
+    Transient,
+    TooLarge,
+    Refused,
+    Unreadable,
 }
 
 /// The type of a method's reply, with all that is needed to print such a reply as JSON.
@@ -101,7 +114,8 @@ impl ReplyForm {
         // reply is converted again, in the default style.
         let (whole, _) = self.take_apart(json(JsonStyle::default())?);
         if !is::<HandlerError>(error) {
-            return Ok(CallEnd::Storage(whole));
+            let fault = StorageFault::of(&whole);
+            return Ok(CallEnd::Storage(whole, fault));
         }
         let HandlerFields { status, text } =
             serde_json::from_str(&whole).map_err(|it| it.to_string())?;
@@ -118,6 +132,22 @@ impl ReplyForm {
             }
         }
         (json, None)
+    }
+}
+
+impl StorageFault {
+    /// Reads the variant from the JSON of the error.
+    fn of(json: &str) -> Self {
+        let variant: Option<Map<String, Value>> = serde_json::from_str(json).ok();
+        match variant
+            .as_ref()
+            .and_then(|it| Some(it.keys().next()?.as_str()))
+        {
+            Some("TooLarge") => Self::TooLarge,
+            Some("Refused" | "Incomplete") => Self::Refused,
+            Some("Unreadable") => Self::Unreadable,
+            _ => Self::Transient,
+        }
     }
 }
 

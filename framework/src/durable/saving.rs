@@ -124,7 +124,7 @@ impl<'c, A: Actor> Saving<'c, A> {
     ) -> Self {
         if period.is_zero() {
             let why = "the period of a reminder must be longer than zero";
-            return self.with(Err(SaveError::Failed(why.to_owned())));
+            return self.with(Err(SaveError::Refused(why.to_owned())));
         }
         self.with_reminder(name, message, DueTime::Every(millis(period)))
     }
@@ -152,7 +152,7 @@ impl<'c, A: Actor> Saving<'c, A> {
     ) -> Self {
         if name.len() > NAME_BYTES_MAX {
             let why = format!("the name of a reminder has at most {NAME_BYTES_MAX} bytes");
-            return self.with(Err(SaveError::Failed(why)));
+            return self.with(Err(SaveError::Refused(why)));
         }
         if let Some(method) = A::WIRE
             .zip(M::WIRE)
@@ -162,7 +162,7 @@ impl<'c, A: Actor> Saving<'c, A> {
         }
         let message = SavedMessage::of(&message(&self.cx.me()).into_parts().1, Form::Refused);
         let message = message.map_err(|error| {
-            SaveError::Failed(format!("`{}` cannot be a reminder: {error}", M::NAME))
+            SaveError::Refused(format!("`{}` cannot be a reminder: {error}", M::NAME))
         });
         let change = message.map(|message| Change::remind(name, message, due));
         // A deploy may have renamed the reminder, which would then run twice in each period.
@@ -263,6 +263,7 @@ impl Write {
 
     /// Drops the outputs of this turn, and has the actor reinitialised.
     fn fail(&self, cx: &mut AnyContext<'_>, error: SaveError) {
+        let error = outputs::for_callers(error);
         cx.reinitialise();
         if let Some(durable) = cx.durable() {
             durable.turn_mut().note_failed_save(error.clone());
@@ -320,6 +321,7 @@ impl Write {
         if let Progress::Confirming(confirming) = &mut self.progress {
             task::ready!(confirming.as_mut().poll(task))?;
             cx.note_save(LastSave::Confirmed);
+            outputs::note_lasting_part();
         }
         Poll::Ready(Ok(()))
     }

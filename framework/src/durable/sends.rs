@@ -281,7 +281,7 @@ impl EncodedMessage {
     }
 
     fn into_change(self, sender: &Header) -> Result<EntryChange, SaveError> {
-        let refused = |why: &str| SaveError::Failed(refusal(self.0, why));
+        let refused = |why: &str| SaveError::Refused(refusal(self.0, why));
         let AddressedMessage {
             to, mut message, ..
         } = self.1.map_err(|why| refused(&why))?;

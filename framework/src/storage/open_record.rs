@@ -204,7 +204,7 @@ impl OpenRecord {
             next.extras.order_answers();
             let reminders = next.extras.reminders.iter();
             if reminders.filter(|it| !it.is_answer()).count() > REMINDERS_MAX {
-                return Err(SaveError::Failed(format!(
+                return Err(SaveError::Refused(format!(
                     "an actor has at most {REMINDERS_MAX} reminders; keep the list in its state, \
                      and one reminder for the earliest entry"
                 )));

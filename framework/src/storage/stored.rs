@@ -16,6 +16,7 @@ use super::format;
 use crate::message::form::Form;
 use crate::message::schema::{Conversion, Layout, OwnSchema};
 use crate::message::{Body, DecodeError, EncodeError, FrameBuf, Storable, shape};
+use crate::upgrade::earlier_shape;
 
 /// Marks the prefix. Its first byte never occurs in UTF-8, because an archive without a prefix
 /// often begins with a user's text, which must not be mistaken for this marker.
@@ -151,7 +152,8 @@ pub(crate) struct StoredData<'a> {
 
 impl<'a> StoredData<'a> {
     pub(super) fn has_shape_of(self, layout: &Layout) -> bool {
-        self.shape == StoredState::shape_for(layout.shape)
+        let is_own = |shape| self.shape == StoredState::shape_for(shape);
+        is_own(layout.shape) || earlier_shape(&layout.to_string()).is_some_and(is_own)
     }
 
     /// Returns the schema text in the prefix, if there is a prefix.

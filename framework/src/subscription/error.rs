@@ -64,6 +64,7 @@ impl SubscriptionError {
             Self::Failed(Exited(ExitReason::Panic { .. })) if !was_refused => {
                 TurnFacts::of_subscription(ActorEnd::Panic).decide().repeats
             }
+            Self::Failed(NotSaved(error)) => !error.is_final(),
             Self::Failed(error) => matches!(
                 error,
                 Timeout
@@ -75,7 +76,6 @@ impl SubscriptionError {
                     | NodeDown
                     | NoReply
                     | LeaseExpired
-                    | NotSaved(_)
             ),
             Self::Pruned { .. } | Self::Replaced | Self::Refused(_) => false,
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate::host::{EncodedCall, JsonStyle, OwnMethod, Schema, call_by_name, methods_of};
+use quorate::host::{EncodedCall, FailedCall, JsonStyle, OwnMethod, Schema, call_by_name, methods_of};
 use quorate::{CallError, ReplyPort, message};
 use serde::{Deserialize, Serialize};
 
@@ -80,6 +80,8 @@ pub(crate) enum JsonCallEnd {
     Unprinted(String),
     /// The method may have run, and the call has failed for this reason.
     InDoubt(String),
+    /// The turn was undone for this reason, and a repetition would fail in the same way.
+    Unsaved(String),
 }
 
 enum Callable {
@@ -279,10 +281,10 @@ impl JsonCallEnd {
     fn of(end: CallEnd, style: JsonStyle) -> Result<Self, (u16, String)> {
         let hidden = || Self::Err("its text is only for operators".to_owned());
         Ok(match end {
-            CallEnd::Storage(_) if style.hides_private => hidden(),
+            CallEnd::Storage(..) if style.hides_private => hidden(),
             CallEnd::Handler(error) if style.hides_private && error.is_private() => hidden(),
             CallEnd::Value(json) => Self::Reply(json),
-            CallEnd::Error(json) | CallEnd::Storage(json) => Self::Err(json),
+            CallEnd::Error(json) | CallEnd::Storage(json, _) => Self::Err(json),
             CallEnd::Handler(error) => Self::Err(format!("{error} (status {})", error.status())),
             CallEnd::Unprinted(why) => Self::Unprinted(why),
             CallEnd::Failed(it) if it.error == CallError::AlreadyHandled => {
@@ -291,6 +293,10 @@ impl JsonCallEnd {
             CallEnd::Failed(it) if it.error == CallError::NotFound => {
                 return Err((NOT_FOUND, it.error.to_string()));
             }
+            CallEnd::Failed(FailedCall {
+                error: CallError::NotSaved(error),
+                ..
+            }) if error.is_final() => Self::Unsaved(error.to_string()),
             CallEnd::Failed(it) if it.may_have_been_handled => Self::InDoubt(it.error.to_string()),
             CallEnd::Failed(it) if it.error != CallError::Malformed => {
                 return Err((NO_ANSWER, it.error.to_string()));

@@ -415,7 +415,7 @@ impl From<SaveError> for BackupError {
         match error {
             SaveError::InDoubt => Self::Transient("its store does not answer".to_owned()),
             SaveError::Failed(why) => Self::Transient(why),
-            SaveError::Full | SaveError::TooLarge(_) => Self::Refused(error.to_string()),
+            error => Self::Refused(error.to_string()),
         }
     }
 }

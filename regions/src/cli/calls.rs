@@ -113,6 +113,9 @@ impl CallArguments {
                     printable(&why)
                 )
             }
+            JsonCallEnd::Unsaved(why) => {
+                format!("{}; a repetition would fail too", printable(&why))
+            }
             JsonCallEnd::InDoubt(why) => {
                 format!("the method may have run: {}; {advice}", printable(&why))
             }

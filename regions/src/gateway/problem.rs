@@ -13,7 +13,7 @@ use quorate::{CallError, ExitReason, HandlerError};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::json_reply::{CallEnd, REFUSED_ARGUMENTS};
+use crate::json_reply::{CallEnd, REFUSED_ARGUMENTS, StorageFault};
 use crate::os::random;
 
 pub(super) const MEDIA_TYPE: &str = "application/problem+json";
@@ -22,7 +22,7 @@ const REJECTION_BYTES_MAX: usize = 4 << 10;
 /// The failures of one route in each 10 s that are all logged.
 const LOGGED_IN_FULL: u64 = 8;
 
-/// Whether the method has run. With an idempotency key, `Yes` says that this answer is final.
+/// Whether the request has taken effect. With an idempotency key, `Yes` says that this answer is final.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Handled {
@@ -141,6 +141,13 @@ impl HttpProblem {
         Self::private(504, "in_doubt", Handled::Maybe, why)
     }
 
+    /// Describes a turn with a change that can never be saved.
+    fn not_saved(handled: Handled, why: String) -> Self {
+        let mut problem = Self::private(500, "not_saved", handled, why);
+        problem.0.may_have_data = true;
+        problem
+    }
+
     /// Describes an error that a method or a function has returned. Only 4xx and 503 keep their
     /// status. All others become 500, because a 504 would tell the client to repeat the call, as
     /// 429 and 503 do.
@@ -232,7 +239,14 @@ impl CallEnd {
                 problem
             }
             Self::Handler(error) => HttpProblem::returned(&error, Handled::Yes),
-            Self::Storage(why) => HttpProblem::in_doubt(why),
+            Self::Storage(why, StorageFault::Transient) => HttpProblem::in_doubt(why),
+            Self::Storage(why, StorageFault::TooLarge) => {
+                HttpProblem::private(413, "too_large", Handled::Yes, why)
+            }
+            Self::Storage(why, StorageFault::Refused) => HttpProblem::not_saved(Handled::Yes, why),
+            Self::Storage(why, StorageFault::Unreadable) => {
+                HttpProblem::internal(Handled::Yes, why)
+            }
             Self::Unprinted(why) => HttpProblem::internal(Handled::Yes, why),
             Self::RefusedArguments => HttpProblem::invalid_input(REFUSED_ARGUMENTS),
             Self::Failed(FailedCall { error, .. }) => error.into(),
@@ -258,8 +272,11 @@ impl From<CallError> for HttpProblem {
                 Self::new(409, "already_handled", Yes, why)
             }
             CallError::NotFound => Self::new(404, "not_found", No, "the key does not exist"),
-            CallError::TooLong { .. } => Self::new(413, "too_large", No, text),
-            CallError::NotSaved(SaveError::TooLarge(_)) => Self::new(413, "too_large", Maybe, text),
+            CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_)) => {
+                Self::new(413, "too_large", No, text)
+            }
+            CallError::NotSaved(SaveError::Refused(_)) => Self::not_saved(No, text),
+            CallError::NotSaved(SaveError::Incomplete(_)) => Self::not_saved(Yes, text),
             CallError::Busy | CallError::Full => Self::new(503, "unavailable", No, text),
             _ if !error.may_have_been_handled() => Self::private(503, "unavailable", No, text),
             CallError::Exited(ExitReason::Panic { .. } | ExitReason::Error(_)) => {

@@ -18,7 +18,9 @@ use super::operation::{CheckName, Operation, OperationKind, RouteAnswer, RouteHa
 use super::problem::{Handled, HttpProblem};
 use super::route::{Route, RouteCall, RouteInput, respond};
 use super::target::{MakeTarget, Target};
-use crate::json_reply::{CallEnd, REFUSED_ARGUMENTS, ReplyForm, comment_and_arguments};
+use crate::json_reply::{
+    CallEnd, REFUSED_ARGUMENTS, ReplyForm, StorageFault, comment_and_arguments,
+};
 use crate::node::NodeNames;
 
 /// The methods of one name that clients may call. `N` is the name, and `X` is your extractor.
@@ -330,7 +332,7 @@ async fn call_once<A: Actor>(
     let deadline = Instant::now().checked_add(call.timeout);
     let print = |reply: Body| route.operation.reply.print(&reply, route.style);
     let first = print(call.once(actor, key).await?);
-    let is_storage = matches!(first, CallEnd::Storage(_));
+    let is_storage = matches!(first, CallEnd::Storage(_, StorageFault::Transient));
     let problem = match respond(first) {
         Ok(response) => return Ok(response),
         Err(problem) => problem,

@@ -49,6 +49,10 @@ pub(super) struct Gate<S, E> {
     held: VecDeque<(u64, E)>,
     /// The number of released outputs that the writer has not sent yet.
     leaving: usize,
+    /// Whether the running turn has done something that an undo does not take back.
+    has_lasting_part: bool,
+    /// The value of `joined` at the end of the last such turn.
+    lasting_until: u64,
     health: Health,
 }
 
@@ -106,6 +110,8 @@ impl<S, E> Gate<S, E> {
             last_write_at: Duration::ZERO,
             held: VecDeque::new(),
             leaving: 0,
+            has_lasting_part: false,
+            lasting_until: 0,
             health: Health::Sound,
         }
     }
@@ -181,6 +187,19 @@ impl<S, E> Gate<S, E> {
         }
     }
 
+    /// Notes that an undo would leave a part of the running turn in place.
+    pub(super) fn note_lasting_part(&mut self) {
+        self.has_lasting_part = true;
+    }
+
+    /// Returns the error for the callers of the running turn, which cannot be saved (G12).
+    pub(super) fn for_callers(&self, error: SaveError) -> SaveError {
+        if self.has_lasting_part {
+            return error.after_lasting_part();
+        }
+        error
+    }
+
     /// Notes that the running hook takes `&self`.
     pub(super) fn note_shared(&mut self) {
         if let Some(collected) = &mut self.collected {
@@ -236,9 +255,11 @@ impl<S, E> Gate<S, E> {
     }
 
     /// Decides whether the running turn may ask its cluster to change another key (G13).
-    pub(super) fn admit_request(&self, is_repeatable: bool) -> bool {
-        (self.collected.as_ref())
-            .is_none_or(|it| !it.may_save() || (is_repeatable && it.is_repeated))
+    pub(super) fn admit_request(&mut self, is_repeatable: bool) -> bool {
+        let is_admitted = (self.collected.as_ref())
+            .is_none_or(|it| !it.may_save() || (is_repeatable && it.is_repeated));
+        self.has_lasting_part |= is_admitted;
+        is_admitted
     }
 
     /// Decides whether the running turn may call an actor, and then queues the turn's casts to that
@@ -248,10 +269,12 @@ impl<S, E> Gate<S, E> {
             to: callee,
             is_change: true,
         };
-        let is_refused = self.collected.as_ref().is_some_and(|it| {
-            it.may_save() && (is_change || it.outputs.iter().any(|it| it.1 == changing))
-        });
+        let collected = self.collected.as_ref();
+        let is_change =
+            is_change || collected.is_some_and(|it| it.outputs.iter().any(|it| it.1 == changing));
+        let is_refused = is_change && collected.is_some_and(Collected::may_save);
         if !is_refused {
+            self.has_lasting_part |= is_change;
             self.join_where(|kind| matches!(kind, HeldKind::Cast { to, .. } if to == callee));
         }
         !is_refused
@@ -262,6 +285,7 @@ impl<S, E> Gate<S, E> {
     pub(super) fn release_messages(&mut self) -> bool {
         let may_save = self.collected.as_ref().is_some_and(Collected::may_save);
         if !may_save {
+            self.has_lasting_part = true;
             self.join_where(|kind| matches!(kind, HeldKind::Cast { .. } | HeldKind::Item));
         }
         !may_save
@@ -279,6 +303,9 @@ impl<S, E> Gate<S, E> {
 
     pub(super) fn end_turn(&mut self) {
         self.join();
+        if std::mem::take(&mut self.has_lasting_part) {
+            self.lasting_until = self.joined;
+        }
         if let Some(collected) = self.collected.take() {
             self.spare = collected.outputs;
         }
@@ -326,6 +353,8 @@ impl<S, E> Gate<S, E> {
         if self.is_writing() && !error.may_have_been_saved() {
             // Another write under way may contain the same changes, and may still succeed.
             error = SaveError::InDoubt;
+        } else if self.has_lasting_part || self.lasting_until > self.confirmed {
+            error = error.after_lasting_part();
         }
         let confirmed = self
             .held

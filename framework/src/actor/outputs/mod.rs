@@ -35,7 +35,8 @@ use self::gate::{CastTarget, HeldKind};
 use self::held::{GatedOutput, Sending};
 pub(crate) use self::held::{Permission, Release};
 pub(crate) use self::pipeline::{Flushing, Pipeline};
-pub(crate) use self::running::{run, running};
+use self::running::for_output;
+pub(crate) use self::running::{note_lasting_part, run, running};
 pub(crate) use self::writer::{GateWriter, log_not_saved};
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::{RawRef, message_of};
@@ -49,7 +50,7 @@ use crate::storage::SaveError;
 #[inline]
 pub(crate) fn cast<M: Method>(to: &RawRef<M::Actor>, method: M) -> CastResult<M::Actor> {
     count::note_request(const { changing_method::<M>() });
-    match running() {
+    match for_output() {
         Some(pipeline) => {
             let is_change = const { changes_state::<M>() };
             casts::hold(&pipeline, to, message_of(method), cast_now::<M>, is_change)
@@ -70,7 +71,7 @@ pub(crate) fn message<A: Actor>(to: &RawRef<A>, message: A::Message) -> CastResu
             }
         },
     );
-    match running() {
+    match for_output() {
         Some(pipeline) => casts::hold_message(&pipeline, to, message),
         None => to.send_message(message),
     }
@@ -98,7 +99,7 @@ pub(crate) fn make_room() -> Option<Flushing> {
 #[inline]
 pub(crate) fn call<M: Method>(to: &RawRef<M::Actor>) -> Result<Option<Flushing>, Box<CallError>> {
     count::note_request(const { changing_method::<M>() });
-    match running() {
+    match for_output() {
         Some(pipeline) => {
             let callee = (<M::Actor as Actor>::NAME, M::NAME);
             admit_call(
@@ -130,20 +131,32 @@ pub(crate) fn once_call<A: Actor>(
     method: &'static str,
 ) -> Result<Option<Flushing>, CallError> {
     let admit = |it: Arc<Pipeline>| it.admit_call(CastTarget::of(to), false, (A::NAME, method));
-    running().map(admit).transpose()
+    let flushing = running().map(admit).transpose()?;
+    note_lasting_part();
+    Ok(flushing)
+}
+
+/// Returns the error for the callers of the running turn, which cannot be saved. They are told that
+/// nothing has happened only if no part of the turn outlasts its undo.
+pub(crate) fn for_callers(error: SaveError) -> SaveError {
+    match running() {
+        Some(pipeline) => pipeline.gate.lock().for_callers(error),
+        None => error,
+    }
 }
 
 /// Admits a request that changes the record of another key, unless an undo of the running turn
 /// would leave that change behind for good (G13). `is_repeatable` says that a second such request
 /// does no harm.
 pub fn admit_request(is_repeatable: bool) -> bool {
-    running().is_none_or(|it| it.gate.lock().admit_request(is_repeatable))
+    for_output().is_none_or(|it| it.gate.lock().admit_request(is_repeatable))
         || ActorMutation::AllowsChangingCall.is_planted()
 }
 
 /// Admits a request to a supervisor, or the start of an actor, after the [`earlier_writes`].
 pub(crate) async fn supervisor_request() -> Result<(), SaveError> {
     count::note();
+    note_lasting_part();
     earlier_writes().await
 }
 
@@ -183,13 +196,13 @@ fn hold_undo(pipeline: &Pipeline, undo: Box<dyn FnOnce() + Send>) {
 /// Returns the permission that a new task or pipe of this actor must await before it begins.
 pub(crate) fn task(header: &HeaderRef) -> Permission {
     count::note();
-    running().map_or(Permission::GRANTED, |it| Permission::of_task(&it, header))
+    for_output().map_or(Permission::GRANTED, |it| Permission::of_task(&it, header))
 }
 
 /// Returns the permission for a delayed cast, which must not overtake the earlier casts to `to`.
 pub(crate) fn delayed_cast<M: Method>(to: &RawRef<M::Actor>) -> Permission {
     count::note_request(const { changing_method::<M>() });
-    running().map_or(Permission::GRANTED, |it| {
+    for_output().map_or(Permission::GRANTED, |it| {
         Permission::behind_casts(&it, CastTarget::of(to))
     })
 }
@@ -202,7 +215,7 @@ pub(crate) fn forward<M: Method, C: Send + 'static>(
     send: fn(C, &RawRef<M::Actor>),
 ) {
     count::note();
-    let Some(pipeline) = running() else {
+    let Some(pipeline) = for_output() else {
         return send(prepare(Permission::GRANTED), to);
     };
     let (target, to) = (CastTarget::of(to), to.clone());

@@ -26,6 +26,29 @@ fn innermost() -> Option<Arc<Pipeline>> {
     RUNNING.with_borrow(|it| it.clone().filter(|it| it.gate.lock().is_entered()))
 }
 
+/// As [`running`], for an output that leaves at once if its turn has not entered the gate yet.
+#[inline]
+pub(super) fn for_output() -> Option<Arc<Pipeline>> {
+    current::is_gated().then(innermost_for_output)?
+}
+
+#[cold]
+fn innermost_for_output() -> Option<Arc<Pipeline>> {
+    innermost().or_else(|| {
+        note_lasting_part();
+        None
+    })
+}
+
+/// Notes that an undo would leave a part of the caller's turn in place, if the caller is a turn.
+pub(crate) fn note_lasting_part() {
+    if current::is_gated()
+        && let Some(pipeline) = RUNNING.with_borrow(Clone::clone)
+    {
+        pipeline.gate.lock().note_lasting_part();
+    }
+}
+
 /// Returns whether the caller is a turn of this pipeline.
 pub(super) fn runs_in(pipeline: &Pipeline) -> bool {
     current::is_gated()

@@ -191,7 +191,7 @@ pub enum CallError {
     AnyMember,
     /// The method has run, but its write has failed, or one of its changes could not be saved. The
     /// actor continues from its last saved state. Repeating the call with the same idempotency key
-    /// is safe.
+    /// is safe, but pointless if the error [is final](SaveError::is_final).
     ///
     /// A method also gets this error from a call that it makes after a write of its own actor has
     /// failed. That call was not sent.
@@ -210,10 +210,12 @@ pub enum CallError {
 }
 
 impl CallError {
-    /// Returns false only if it is certain that the method has not run, and never will. The call is
-    /// then safe to repeat, whatever the method does.
+    /// Returns false only if it is certain that the call has had no effect, and never will: its
+    /// method has not run, or its whole turn was undone because a change was refused. The call is
+    /// then safe to repeat. As with any undo, work outside of Quorate stays done.
     pub fn may_have_been_handled(&self) -> bool {
         match self {
+            Self::NotSaved(error) => error.may_have_been_saved(),
             Self::Gone
             | Self::Full
             | Self::UnknownMessage { .. }
@@ -240,8 +242,7 @@ impl CallError {
             | Self::ReplyTooLong { .. }
             | Self::Unencodable(_)
             | Self::AlreadyHandled
-            | Self::TooOld
-            | Self::NotSaved(_) => true,
+            | Self::TooOld => true,
         }
     }
 
@@ -302,10 +303,10 @@ fn awaited(chain: &[WaitStep]) -> String {
 }
 
 fn repeat_advice(error: &SaveError) -> &'static str {
-    match error {
-        SaveError::TooLarge(_) => "",
-        _ => "; only a request with a key is safe to repeat",
+    if error.is_final() {
+        return "";
     }
+    "; only a request with a key is safe to repeat"
 }
 
 /// The error of a cast. The message was not sent, and is in the error.

@@ -41,7 +41,7 @@ impl CallReply {
 }
 
 fn refusal(deed: &str) -> SaveError {
-    SaveError::Failed(format!(
+    SaveError::Refused(format!(
         "its method {deed}, but a durable call saves its turn and its reply in one write"
     ))
 }

@@ -63,7 +63,7 @@ impl<A: Actor> Context<A> {
     {
         let saved = self.durable_ref().and_then(|it| it.record().state());
         let encoded = A::encode(state, saved)
-            .map_err(|error| SaveError::Failed(format!("the state cannot be encoded: {error}")));
+            .map_err(|error| SaveError::Refused(format!("the state cannot be encoded: {error}")));
         let is_field = self.any().check_field(std::ptr::from_ref(state).addr());
         let change = self
             .any()
@@ -90,7 +90,7 @@ impl AnyContext<'_> {
         if durable.staged().forgets && (has_create || is_old()) {
             let why = "a checkpoint after `forget` would save the deleted state again; remove \
                        `cx.save`, and tell other actors by durable messages";
-            return Err(SaveError::Failed(why.to_owned()));
+            return Err(SaveError::Refused(why.to_owned()));
         }
         Ok(Change::State(state))
     }
@@ -114,7 +114,7 @@ impl AnyContext<'_> {
             }
             _ => return Ok(()),
         };
-        Err(SaveError::Failed(why.to_owned()))
+        Err(SaveError::Refused(why.to_owned()))
     }
 
     /// Begins a checkpoint, whose other changes are staged already. Returns all that must be
@@ -172,5 +172,5 @@ impl AnyContext<'_> {
 }
 
 fn changed_later() -> SaveError {
-    SaveError::Failed(CHANGED_LATER.to_owned())
+    SaveError::Refused(CHANGED_LATER.to_owned())
 }

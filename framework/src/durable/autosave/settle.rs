@@ -58,7 +58,7 @@ impl AnyContext<'_> {
             (Some(reason), _) => CallError::Exited(reason.clone()),
             _ if has_error => {
                 let why = "the method that gave this answer has then returned an error";
-                CallError::NotSaved(SaveError::Failed(why.to_owned()))
+                CallError::NotSaved(outputs::for_callers(SaveError::Refused(why.to_owned())))
             }
             (None, Some(refusal)) => self.refuse_turn(refused.insert(refusal)),
             (None, None) => match self.stage_end(field.as_deref()) {
@@ -90,7 +90,7 @@ impl AnyContext<'_> {
         if autosave.turn.has_error && autosave.staged.changes.iter().any(is_send) {
             let why = "the method has called `stop`, but its `Err` drops a durable message or an \
                        effect; return `Ok` to send that and to stop";
-            autosave.staged.refuse(SaveError::Failed(why.to_owned()));
+            autosave.staged.refuse(SaveError::Refused(why.to_owned()));
         }
     }
 
@@ -131,7 +131,7 @@ impl AnyContext<'_> {
             .zip(now.as_ref())
             .is_some_and(|it| !durable.is_unchanged(it.0, it.1));
         if has_left_early && durable.is_absent() {
-            return Err(SaveError::Failed(format!(
+            return Err(SaveError::Refused(format!(
                 "`{method}` has left by `?` on an `Option`, so its actor is not created; return a \
                  `Result`"
             )));
@@ -140,7 +140,7 @@ impl AnyContext<'_> {
             && (is_changed || !durable.staged().is_empty())
             && !ActorMutation::SavesAfterEarlyExit.is_planted()
         {
-            return Err(SaveError::Failed(format!(
+            return Err(SaveError::Refused(format!(
                 "`{method}` has left by `?` on an `Option` after a change, so its turn is undone; \
                  return a `Result`, or keep the change with `let .. else {{ return None }}`"
             )));
@@ -157,7 +157,7 @@ impl AnyContext<'_> {
         if is_changed && now != field.and_then(AnyField::encode_default) {
             let why = "the turn has both changed the `#[autosaved]` field and called `forget`; set \
                        the field to its default, or keep its new value with `cx.save(..).await`";
-            return Err(SaveError::Failed(why.to_owned()));
+            return Err(SaveError::Refused(why.to_owned()));
         }
         Ok(None)
     }
@@ -172,8 +172,9 @@ impl AnyContext<'_> {
             method,
             error = error.to_string()
         );
+        let error = outputs::for_callers(error.clone());
         self.note_refused_turn(error.clone());
-        CallError::NotSaved(error.clone())
+        CallError::NotSaved(error)
     }
 
     /// Undoes all changes and outputs since the last checkpoint, or since the start of the turn.
@@ -235,5 +236,5 @@ impl AnyContext<'_> {
 }
 
 pub(super) fn unencodable() -> SaveError {
-    SaveError::Failed("the `#[autosaved]` field cannot be encoded".to_owned())
+    SaveError::Refused("the `#[autosaved]` field cannot be encoded".to_owned())
 }

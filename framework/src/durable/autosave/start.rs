@@ -150,7 +150,7 @@ impl AnyContext<'_> {
         let staged = durable.staged();
         if staged.forgets {
             let why = "an `#[init]` cannot `forget`; do that in a method";
-            return Err(not_saved(SaveError::Failed(why.to_owned())));
+            return Err(not_saved(SaveError::Refused(why.to_owned())));
         }
         staged
             .refusal

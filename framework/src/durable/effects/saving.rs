@@ -225,7 +225,7 @@ impl UnsavedEffect {
     fn into_change(self, system: &System, actor: &Header) -> Result<EntryChange, SaveError> {
         let name = self.settings.name;
         let refused =
-            |why| SaveError::Failed(format!("the effect `{name}` cannot be saved: {why}"));
+            |why| SaveError::Refused(format!("the effect `{name}` cannot be saved: {why}"));
         self.into_unsent(system, actor)
             .map(|it| EntryChange::Send(Box::new(it)))
             .map_err(refused)

@@ -332,7 +332,10 @@ pub(in crate::durable) async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDe
     match finish(&mut actor.cx(), &call, id).await {
         Ok(()) if call.is_durable() => call.release(actor, Some(AttemptAnswer::AlreadyHandled)),
         Ok(()) => call.release(actor, None),
-        Err(CallError::NotSaved(error)) => {
+        // An `AttemptAnswer` has neither of the last two variants of `SaveError` (W44).
+        Err(CallError::NotSaved(error))
+            if !matches!(error, SaveError::Refused(_) | SaveError::Incomplete(_)) =>
+        {
             call.release(actor, Some(AttemptAnswer::NotSaved(error)));
         }
         Err(error) => call.route.lock().caller.fail(Failure::Lost(error)),

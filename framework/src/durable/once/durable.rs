@@ -112,7 +112,9 @@ pub(super) fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
     let error = failure.into_error(actor, "a durable message");
     let lacks_room = error == CallError::TooManyKeys;
     let why = match error {
-        CallError::NotSaved(SaveError::Failed(why)) => why,
+        CallError::NotSaved(
+            SaveError::Failed(why) | SaveError::Refused(why) | SaveError::Incomplete(why),
+        ) => why,
         CallError::NotFound => {
             "its receiver does not exist; drop the message, unless it is meant for the next actor of that key"
                 .to_owned()

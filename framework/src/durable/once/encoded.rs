@@ -25,7 +25,7 @@ use crate::actor::request::{CallError, Failure, LONGEST, Refusal};
 use crate::actor::system::System;
 use crate::lease::fencing::FencingToken;
 use crate::message::schema::OwnMethod;
-use crate::message::{Body, FrameBuf, Message, encode};
+use crate::message::{Body, FrameBuf};
 use crate::runtime::erased::BoxFuture;
 use crate::storage::{IDEMPOTENCY_KEY_BYTES_MAX, digest};
 use crate::{metrics, trace};

@@ -89,18 +89,58 @@ impl AttemptAnswer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::Message;
+    use crate::actor::request::node_link::archived;
+    use crate::message::{Message, encode};
+    use crate::storage::SaveError;
 
     /// The values must not change, because nodes of all earlier releases that have `once` send
     /// them.
     #[test]
-    fn an_attempt_and_its_answer_keep_their_shapes() {
-        let pinned = [
-            682_212_027_106_406_058,
-            1_267_697_400_098_526_451,
-            962_421_558_487_647_644,
+    fn an_attempt_keeps_its_shape() {
+        let pinned = [682_212_027_106_406_058, 1_267_697_400_098_526_451];
+        assert_eq!([ID, Attempt::SHAPE], pinned);
+    }
+
+    #[test]
+    fn an_answer_is_read_with_the_types_of_the_wire_format() {
+        #[quorate::message]
+        #[derive(Debug)]
+        enum WireAnswer {
+            Reply(Vec<u8>),
+            AlreadyHandled,
+            KeyReused,
+            TooOld,
+            TooManyKeys,
+            NoStore,
+            NotSaved(WireError),
+        }
+
+        #[quorate::message]
+        #[derive(Debug)]
+        enum WireError {
+            InDoubt,
+            TooLarge(u64),
+            Full,
+            Failed(String),
+        }
+
+        assert_eq!(WireAnswer::SHAPE, 962_421_558_487_647_644);
+        let errors = [
+            SaveError::InDoubt,
+            SaveError::TooLarge(7),
+            SaveError::Full,
+            SaveError::Failed("the disk has no room".to_owned()),
         ];
-        assert_eq!([ID, Attempt::SHAPE, AttemptAnswer::SHAPE], pinned);
+        let others = [AttemptAnswer::Reply(vec![1, 2]), AttemptAnswer::NoStore];
+        for answer in errors
+            .map(AttemptAnswer::NotSaved)
+            .into_iter()
+            .chain(others)
+        {
+            let body = Body::from_buf(archived(|buf| encode(&answer, buf)).unwrap());
+            let read = decode_reply::<WireAnswer>(&body).unwrap();
+            assert_eq!(format!("{read:?}"), format!("{answer:?}"));
+        }
     }
 
     #[test]

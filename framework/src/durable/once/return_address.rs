@@ -101,8 +101,7 @@ impl ReturnAddress {
         let has_error = turn.facts.has_error();
         cx.verdict(false)?.write?;
         let answer = match (refusal, self.reply.get()) {
-            (Some(SaveError::Failed(why)), _) => StoredState::of(&AnyAnswer::Refusal(why)),
-            (Some(error), _) => StoredState::of(&AnyAnswer::Refusal(error.to_string())),
+            (Some(error), _) => StoredState::of(&AnyAnswer::Refusal(error.into_reason())),
             (None, reply) => self.answer(reply.ok()?.as_bytes(), has_error, has_changed),
         };
         let message = self.callback.message(answer, 0).traced();

@@ -78,7 +78,7 @@ async fn write_removals(
 ) -> Result<(), SaveError> {
     if let Some(autosave) = cx.autosave().filter(|it| !it.staged.is_empty()) {
         let why = "after a checkpoint, `remove_range` is written at once, and so must come before the staged changes of its turn";
-        return Err(autosave.staged.refuse(SaveError::Failed(why.to_owned())));
+        return Err(autosave.staged.refuse(SaveError::Refused(why.to_owned())));
     }
     while rest.is_some() {
         let page;

@@ -70,7 +70,7 @@ impl<A: Actor> Saving<'_, A> {
         V: Storable,
     {
         if let Err(why) = table.note_use(self.cx.system(), A::NAME) {
-            return self.with(Err(SaveError::Failed(why)));
+            return self.with(Err(SaveError::Refused(why)));
         }
         if let Some(kept) = table.kept
             && let Err(refusal) = self.cx.any().check_lifetime(table.name, kept)
@@ -106,7 +106,7 @@ impl AnyContext<'_> {
     fn check_lifetime(&mut self, table: &str, kept: Duration) -> Result<(), SaveError> {
         let lifetime = self.durable().and_then(|it| it.record().store().lifetime());
         if lifetime.is_some_and(|it| kept > it) {
-            return Err(SaveError::Failed(format!(
+            return Err(SaveError::Refused(format!(
                 "the `keep_for` of the table `{table}` is longer than the `forget_after` of its \
                  actor; shorten `keep_for`, or leave it out"
             )));

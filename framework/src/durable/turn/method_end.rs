@@ -84,6 +84,9 @@ fn note_answer(answer: &Weak<PortAnswer>, error: Option<ReplyError<'_>>) -> bool
     if answer.is_some() {
         // The method answers its own caller, which must not count as having sent a message.
         outputs::take_back();
+    } else {
+        // An undo of this turn would not undo the turn that has taken the port.
+        outputs::note_lasting_part();
     }
     answer.is_some_and(|it| it.get_or_init(|| error.map(MethodError::of)).is_some())
 }
@@ -119,7 +122,7 @@ impl AnyContext<'_> {
         let why = "a call with `once` cannot leave its change and its reply to a pipe, because its \
                    key would be saved without them; await the work in the method, or use an effect";
         if let Some(autosave) = self.autosave() {
-            autosave.staged.refuse(SaveError::Failed(why.to_owned()));
+            autosave.staged.refuse(SaveError::Refused(why.to_owned()));
         }
     }
 

@@ -15,6 +15,9 @@ use crate::storage::SaveError;
 
 /// The value of [`refusal::FULL`] for an overloaded node.
 const BUSY: u64 = 1;
+/// The values of [`refusal::NOT_SAVED`] for the variants of `SaveError` with these names.
+const REFUSED: u64 = 1;
+const INCOMPLETE: u64 = 2;
 
 /// Returns the refusal of a call, or of a cast when `request` is 0.
 pub(crate) fn refused(request: u64, target: u64, id: u64, failure: &Failure) -> Refused {
@@ -66,8 +69,12 @@ pub(crate) fn failure(refused: &Refused) -> Failure {
         refusal::REPLY_FAILED => Failure::Lost(CallError::Unencodable(
             refused.outcome.detail.as_str().into(),
         )),
-        refusal::NOT_SAVED if refused.outcome.detail.is_empty() => not_saved(SaveError::InDoubt),
-        refusal::NOT_SAVED => not_saved(SaveError::Failed(refused.outcome.detail.clone())),
+        refusal::NOT_SAVED => not_saved(match (refused.value, refused.outcome.detail.clone()) {
+            (REFUSED, why) => SaveError::Refused(why),
+            (INCOMPLETE, why) => SaveError::Incomplete(why),
+            (_, why) if why.is_empty() => SaveError::InDoubt,
+            (_, why) => SaveError::Failed(why),
+        }),
         refusal::STORE_FULL => not_saved(SaveError::Full),
         refusal::STATE_TOO_LARGE => not_saved(SaveError::TooLarge(refused.value)),
         // A code of a newer peer. The message may have been handled.
@@ -178,6 +185,8 @@ fn error_code(error: &CallError) -> (u32, u64, String) {
         CallError::NotSaved(error) => match error {
             SaveError::InDoubt => (refusal::NOT_SAVED, 0, String::new()),
             SaveError::Failed(why) => (refusal::NOT_SAVED, 0, why.clone()),
+            SaveError::Refused(why) => (refusal::NOT_SAVED, REFUSED, why.clone()),
+            SaveError::Incomplete(why) => (refusal::NOT_SAVED, INCOMPLETE, why.clone()),
             SaveError::Full => (refusal::STORE_FULL, 0, String::new()),
             SaveError::TooLarge(bytes_max) => (refusal::STATE_TOO_LARGE, *bytes_max, String::new()),
         },
@@ -215,6 +224,12 @@ mod tests {
             Failure::Refused(Refusal::Exited(panic.clone())),
             Failure::Lost(CallError::NoReply),
             Failure::Lost(CallError::Overloaded),
+            Failure::Lost(CallError::NotSaved(SaveError::InDoubt)),
+            Failure::Lost(CallError::NotSaved(SaveError::Failed("no disk".into()))),
+            Failure::Lost(CallError::NotSaved(SaveError::Refused("too long".into()))),
+            Failure::Lost(CallError::NotSaved(SaveError::Incomplete(
+                "too long".into(),
+            ))),
             Failure::Lost(CallError::LeaseExpired),
             Failure::Lost(CallError::Unencodable("no disk".into())),
             Failure::Lost(CallError::ReplyTooLong {

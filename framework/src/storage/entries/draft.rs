@@ -134,7 +134,7 @@ impl<'a> Draft<'a> {
         if self.cancels && self.entries.outbox.lock().has_unsaved_end() {
             let why = "the ends of the effects that it cancels do not fit into one write; give \
                        fewer effects the same name";
-            return Err(SaveError::Failed(why.to_owned()));
+            return Err(SaveError::Refused(why.to_owned()));
         }
         self.settle_spaces();
         Ok(self.adds_value)

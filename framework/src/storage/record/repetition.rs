@@ -13,6 +13,7 @@ use crate::message::schema::{CallConversion, Conversion, OwnMethod, Signature};
 use crate::message::{Body, shape};
 use crate::storage::stored::{StoredData, prefixed};
 use crate::storage::{SaveError, StoredState};
+use crate::upgrade::earlier_text;
 
 /// A call with an idempotency key, as its caller has sent it.
 pub(crate) struct ReceivedCall {
@@ -81,7 +82,8 @@ impl ReceivedCall {
         // Earlier releases saved no signatures, so this program's and the caller's are tried too.
         let known = texts
             .filter_map(|it| Signature::parse(it).ok())
-            .chain([own.clone(), caller.clone()]);
+            .chain([own.clone(), caller.clone()])
+            .chain(earlier_text(&self.method.text()).and_then(|it| Signature::parse(&it).ok()));
         let mut known = known.filter(fits_reply);
         let is_repeated = |first_types: &Signature| {
             let conversion = Conversion::between(&caller.arguments, &first_types.arguments);

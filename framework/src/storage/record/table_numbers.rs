@@ -51,7 +51,7 @@ impl TableNumbers {
     }
 
     pub(crate) fn mixed_keys(table: &str) -> SaveError {
-        SaveError::Failed(format!(
+        SaveError::Refused(format!(
             "the table {table:?} gets new keys both by `put` and by `append`, which could replace an \
              entry; use only the one that the table has begun with"
         ))

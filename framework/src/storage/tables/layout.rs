@@ -84,12 +84,12 @@ impl StoredTable<'_> {
     ) -> Result<EncodedEntry, SaveError> {
         let (key, own, name) = (self.key(key), V::STORED_SCHEMA.own(), self.0);
         if self.own_part(&key).len() > KEY_BYTES_MAX {
-            return Err(SaveError::Failed(format!(
+            return Err(SaveError::Refused(format!(
                 "a key of the table {name:?} is longer than 256 bytes"
             )));
         }
         let archive = archive_of(value).map_err(|error| {
-            SaveError::Failed(format!(
+            SaveError::Refused(format!(
                 "a value of the table {name:?} cannot be encoded: {error}"
             ))
         })?;

@@ -16,6 +16,7 @@ use crate::message::Body;
 use crate::message::schema::{
     Conversion, Layout, Mismatch, OwnSchema, Schema, SchemaFile, Subject,
 };
+use crate::upgrade::earlier_shape;
 
 /// The index of a reader, and the conversion to its type.
 type ReaderConversion = (usize, Result<Conversion, Mismatch>);
@@ -75,6 +76,7 @@ impl StoredTypes {
     /// first.
     pub fn shapes(&self) -> Vec<u64> {
         let mut shapes: Vec<_> = self.readers.iter().map(|it| it.layout.shape).collect();
+        shapes.extend(self.readers.iter().filter_map(|it| earlier_shape(&it.text)));
         for old in self.listed() {
             if !shapes.contains(&old.shape) && matches!(self.reader_of_all(old), Ok(Some(_))) {
                 shapes.push(old.shape);
@@ -211,8 +213,10 @@ impl StoredTypes {
         if fits(false) || (!fits(true) && all.iter().any(|it| changes(it) == Some(false))) {
             all.retain(|it| changes(it) != Some(true));
         }
-        let differs =
-            |(index, _): &ReaderConversion| self.readers[*index].layout.shape != writer.shape;
+        let differs = |(index, _): &ReaderConversion| {
+            let reader = self.readers[*index];
+            reader.layout.shape != writer.shape && earlier_shape(&reader.text) != Some(writer.shape)
+        };
         let lacking =
             |it: &ReaderConversion| it.1.as_ref().map_or(usize::MAX, Conversion::lacking_parts);
         all.sort_by_key(|it| (differs(it), lacking(it)));

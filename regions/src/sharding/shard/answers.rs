@@ -71,8 +71,8 @@ impl Refused {
 
     pub(crate) fn reason(self) -> String {
         match self {
-            Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
-            Self::NotSaved(error) => error.to_string(),
+            Self::NotStarted(why) => why,
+            Self::NotSaved(error) => error.into_reason(),
             Self::AlreadyStarted => "there is a child with this id".to_owned(),
             Self::NotFound => NO_SUCH_CHILD.to_owned(),
             Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),

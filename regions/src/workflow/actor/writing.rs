@@ -355,12 +355,11 @@ fn effect_key([name, id]: &[String; 2], step: &str) -> String {
 
 fn reason(error: SaveError) -> String {
     match error {
-        SaveError::Failed(why) => why,
         SaveError::TooLarge(limit) => format!(
             "the steps that it begins at once exceed the limit of {} KiB for one write; begin fewer",
             limit >> 10
         ),
-        error => error.to_string(),
+        error => error.into_reason(),
     }
 }
 

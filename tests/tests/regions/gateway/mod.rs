@@ -2,7 +2,9 @@
 //!
 //! - `program`: the actors and the routes.
 //! - `requests`, `events`, `workflows`: the answers of the gateway; `faults` disturbs them.
-//! - `clients`: clients of other ages and languages; `load`: floods and large requests.
+//! - `clients`: clients of other ages and languages; `load`: large requests, and the log of a flood.
+//! - `floods`: more requests than the actors can answer; `metrics`: the counts of the answers.
+//! - `supplied`: values of `set` that change; `unsaved`: turns that can never be saved.
 //! - `missing_keys`: the answers for a key that was not created.
 //! - `document`: the OpenAPI document, and the mistakes in a list of routes.
 //! - `commands`: `quorate methods` and `quorate call`.
@@ -20,6 +22,7 @@ mod load;
 mod missing_keys;
 pub(crate) mod program;
 mod requests;
+mod unsaved;
 mod workflows;
 
 use axum::Router;

@@ -1,0 +1,178 @@
+//! A turn that can never be saved gets a final answer, which says whether a part of it stays.
+
+use quorate::durable::Table;
+use quorate_regions::gateway::{Gateway, Routes};
+use quorate_regions::prelude::*;
+use quorate_regions::testing::{TestCluster, TestNode};
+use tests::three_regions::ONE_NODE_EACH;
+use tests::{simulate, until};
+
+use super::program::own_wallet;
+use super::{Browser, problem};
+use crate::operator::ask;
+
+static DESKS: Name<Desk> = Name::new("desks");
+static NOTES: Table<String, u8> = Table::new("notes");
+
+/// The actors of these keys are spread over the nodes.
+const USERS: [&str; 3] = ["ann", "bob", "eve"];
+
+#[message]
+#[derive(Clone, Copy, Debug)]
+pub enum Mistake {
+    ReminderName,
+    ReceiverKey,
+    MessageSize,
+    TableKey,
+    StateSize,
+}
+
+/// The part of a method before its mistake.
+#[message]
+#[derive(Clone, Copy, Debug)]
+pub enum Before {
+    Nothing,
+    Read,
+    Checkpoint,
+    OnceCall,
+    EarlierCaller,
+}
+
+#[actor]
+struct Desk {
+    #[autosaved]
+    text: String,
+    waiting: Option<ReplyPort<()>>,
+}
+
+#[actor]
+impl Desk {
+    pub async fn err(&mut self, before: Before, mistake: Mistake, cx: &mut Context<Self>) {
+        let other = cx.keyed(DESKS).get("other");
+        self.text.push('x');
+        match before {
+            Before::Nothing => {}
+            Before::Read => drop(other.length().await.unwrap()),
+            Before::Checkpoint => cx.save(&self.text).await.unwrap(),
+            Before::OnceCall => other.add("x".to_owned()).once("k").await.unwrap(),
+            Before::EarlierCaller => self.waiting.take().unwrap().send(()),
+        }
+        let long = |bytes| "x".repeat(bytes);
+        match mistake {
+            Mistake::ReminderName => {
+                (cx.remind(&long(257), |me| me.length(), Duration::ZERO)).stage();
+            }
+            Mistake::ReceiverKey => {
+                let receiver = cx.keyed(DESKS).get(&long(1_025));
+                cx.send(receiver.add(long(1))).stage();
+            }
+            Mistake::MessageSize => cx.send(other.add(long(70_000))).stage(),
+            Mistake::TableKey => cx.put(NOTES, &long(600), &1).stage(),
+            Mistake::StateSize => self.text = long(9 << 20),
+        }
+    }
+
+    pub async fn note(&mut self, key: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.put(NOTES, &key, &1).await
+    }
+
+    pub fn add(&mut self, text: String) {
+        self.text += &text;
+    }
+
+    pub fn wait(&mut self, reply: ReplyPort<()>) {
+        self.text.push('w');
+        self.waiting = Some(reply);
+    }
+
+    pub fn length(&self) -> u64 {
+        self.text.len() as u64
+    }
+}
+
+async fn start() -> TestCluster {
+    let program = |node: ClusterBuilder| node.keyed(DESKS, |_| Desk::spec());
+    let cluster = TestCluster::start(&ONE_NODE_EACH, program).await.unwrap();
+    cluster.settle().await.unwrap();
+    cluster
+}
+
+fn browser(node: &TestNode, user: &'static str) -> Browser {
+    let desk = Routes::keyed(DESKS, "/desk", own_wallet);
+    let desk = desk.post_once(|it| it.err).allow_missing_key();
+    let gateway = Gateway::new().routes(desk.post_once(|it| it.note).allow_missing_key());
+    let router = gateway.router(&node.cluster()).unwrap();
+    Browser { router, user }
+}
+
+/// Returns the answer of the gateway, which is the same with and without an idempotency key.
+async fn answer(user: &Browser, before: Before, mistake: Mistake) -> String {
+    let json = format!(r#"{{"before":"{before:?}","mistake":"{mistake:?}"}}"#);
+    let plain = problem(user.post("/desk/err", "", &json).await);
+    assert_eq!(problem(user.post("/desk/err", &json, &json).await), plain);
+    plain
+}
+
+#[test]
+fn a_refused_turn_is_final_and_not_handled_for_each_kind_of_caller() {
+    use Mistake::{MessageSize, ReceiverKey, ReminderName, StateSize, TableKey};
+
+    simulate(async || {
+        let cluster = start().await;
+        let node = cluster.node("west", 0);
+        for name in USERS {
+            let (user, desk) = (browser(node, name), node.keyed(DESKS).get(name));
+            for mistake in [ReminderName, ReceiverKey, MessageSize, TableKey] {
+                let answer = answer(&user, Before::Read, mistake).await;
+                assert_eq!(answer, "500 not_saved no", "{mistake:?}");
+            }
+            let too_large = answer(&user, Before::Nothing, StateSize).await;
+            assert_eq!(too_large, "413 too_large no");
+
+            let call = || desk.err(Before::Nothing, TableKey);
+            for error in [call().await, call().once("k").await].map(Result::unwrap_err) {
+                assert!(matches!(error, CallError::NotSaved(SaveError::Refused(_))));
+                assert!(!error.may_have_been_handled());
+                assert_eq!(HandlerError::from(error).status(), 500);
+            }
+            let json = r#"{"before":"Nothing","mistake":"TableKey"}"#;
+            let (_, text) = ask(node, &format!("call desks {name} err {json} --once k")).await;
+            assert!(
+                text.contains("nothing was saved: a key of the table"),
+                "{text}"
+            );
+            assert!(text.contains("a repetition would fail too"), "{text}");
+            assert_eq!(desk.length().await, Ok(0));
+
+            let json = format!(r#"{{"key":"{}"}}"#, "x".repeat(600));
+            for key in ["", "k"] {
+                let returned = problem(user.post("/desk/note", key, &json).await);
+                assert_eq!(returned, "500 not_saved yes");
+            }
+        }
+    });
+}
+
+#[test]
+fn a_caller_is_never_told_that_nothing_has_happened_if_a_part_of_its_call_stays() {
+    simulate(async || {
+        let cluster = start().await;
+        let node = cluster.node("west", 0);
+        for name in USERS {
+            let (user, desk) = (browser(node, name), node.keyed(DESKS).get(name));
+            for before in [Before::Checkpoint, Before::OnceCall] {
+                for mistake in [Mistake::TableKey, Mistake::StateSize] {
+                    let answer = answer(&user, before, mistake).await;
+                    assert_eq!(answer, "500 not_saved yes", "{before:?} {mistake:?}");
+                }
+            }
+            let refused = async {
+                let has_saved = async || (desk.length().await == Ok(5)).then_some(());
+                until("the turn of the earlier caller", has_saved).await;
+                desk.err(Before::EarlierCaller, Mistake::TableKey).await
+            };
+            let (earlier, _) = tokio::join!(async { desk.wait().await }, refused);
+            assert!(earlier.unwrap_err().may_have_been_handled());
+        }
+    });
+}
