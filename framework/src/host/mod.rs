@@ -155,6 +155,7 @@ pub use crate::message::schema::JsonError;
 pub use crate::message::schema::{
     JsonStyle, Layout, OwnMethod, RustName, SchemaField, SchemaVariant,
 };
+pub use crate::storage::SuppliedArguments;
 
 // Durable messages and reminders whose actor does not run.
 pub use self::work::{deliver_unsent, pause_ended, reset_streaming_effects, retry_unsent};

@@ -75,6 +75,7 @@ pub use self::outbox::{
 pub(crate) use self::pauses::backoff;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::{Receipts, ReceivedAttempt};
+pub use self::record::SuppliedArguments;
 pub(crate) use self::record::{
     AnswerForm, AttemptAnswer, Callback, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX,
     MessageKind, ReceivedCall, Reminder, Risk, SavedMessage, digest,

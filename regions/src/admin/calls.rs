@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate::host::{EncodedCall, FailedCall, JsonStyle, OwnMethod, Schema, call_by_name, methods_of};
+use quorate::host::{
+    EncodedCall, FailedCall, JsonStyle, OwnMethod, Schema, SuppliedArguments, call_by_name,
+    methods_of,
+};
 use quorate::{CallError, ReplyPort, message};
 use serde::{Deserialize, Serialize};
 
@@ -161,6 +164,7 @@ impl AdminNode {
                 let call = EncodedCall {
                     method,
                     arguments,
+                    supplied: SuppliedArguments::default(),
                     timeout,
                 };
                 let called =
@@ -178,6 +182,7 @@ impl AdminNode {
                     id: key,
                     arguments,
                     idempotency_key,
+                    supplied: SuppliedArguments::default(),
                     timeout,
                     style,
                 };

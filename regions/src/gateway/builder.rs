@@ -19,6 +19,7 @@ use super::problem::LoggedRoute;
 use super::route::Route;
 use super::routes::Routes;
 use super::target::{Identify, MakeTarget, identify};
+use super::upgrade::NodeFormat;
 use crate::Cluster;
 
 /// The time limit of a call. It is longer than a fail-over. A planned stop of the node waits for
@@ -61,8 +62,8 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
         self.operations(routes.operations, routes.target)
     }
 
-    /// Lets the function that [`write_once`](Self::write_once) has added last also take a request
-    /// without an `Idempotency-Key`. The function then gets a new key each time.
+    /// Lets the route that was added last also take a request without an `Idempotency-Key`. A
+    /// function of [`write_once`](Self::write_once) then gets a new key each time.
     ///
     /// # Panics
     ///
@@ -175,6 +176,7 @@ fn route(
         arguments: &operation.arguments.own().layout,
         operation,
         system: cluster.system().clone(),
+        format: NodeFormat::of(cluster),
         stopping: cluster.stopping(),
         timeout,
         style,

@@ -110,8 +110,7 @@ impl<S: Clone + Send + Sync + 'static> Gateway<S> {
             let (system, body) = (call.route.system.clone(), call.route.read(&call.input)?);
             let extracted = call.user.extracted.downcast();
             let extracted = *extracted.expect("a route has one extractor");
-            let key = Some(call.idempotency_key).filter(|it| !it.is_empty());
-            let work = begin(system, extracted, key, &body);
+            let work = begin(system, extracted, call.idempotency_key, &body);
             let work = work.ok_or_else(|| HttpProblem::invalid_input(REFUSED_ARGUMENTS))?;
             Ok(Box::pin(async { work.await.map(|it| archive_value(&it)) }))
         };

@@ -71,6 +71,7 @@
 // - `memory`: the bound on decoded requests; `metrics` counts the answers.
 // - `events`: streams and subscriptions as server-sent events; `write_timeout` drops their client
 //   if it stops reading.
+// - `upgrade`: the requests beside nodes of the previous release.
 // - `openapi`: the document; `components` has the JSON Schemas of its types.
 mod builder;
 mod components;
@@ -84,6 +85,7 @@ mod problem;
 mod route;
 mod routes;
 mod target;
+mod upgrade;
 #[cfg(feature = "workflows")]
 mod workflows;
 mod write_timeout;

@@ -157,6 +157,13 @@ impl Operation {
         });
     }
 
+    /// Returns the indexes of the arguments that `set` supplies.
+    pub(super) fn supplied_indexes(&self) -> Vec<u32> {
+        let is_supplied = |name| self.supplied.iter().any(|it| it.name == name);
+        let all = (0..).zip(self.all_arguments());
+        (all.filter_map(|(index, (name, _))| is_supplied(name).then_some(index))).collect()
+    }
+
     /// Returns the argument in which a subscription passes its position.
     pub(super) fn position(&self) -> Option<&'static str> {
         let mut arguments = self.all_arguments();

@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
 use percent_encoding::percent_decode_str;
 use quorate::System;
-use quorate::host::{Body, EncodeError, JsonStyle, Layout};
+use quorate::host::{Body, EncodeError, JsonStyle, Layout, SuppliedArguments};
 use quorate::streams::Position;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -21,6 +21,7 @@ use super::metrics::RouteMetrics;
 use super::operation::{Operation, OperationKind, RouteAnswer};
 use super::problem::{Handled, HttpProblem, LoggedRoute, with_media_type};
 use super::target::RouteUser;
+use super::upgrade::NodeFormat;
 use crate::json_reply::{CallEnd, ReplyForm};
 use crate::node::Stopping;
 
@@ -38,6 +39,7 @@ pub(super) struct Route {
     pub(super) metrics: RouteMetrics,
     pub(super) memory: MemoryBudget,
     pub(super) system: System,
+    pub(super) format: NodeFormat,
     pub(super) stopping: Stopping,
     pub(super) timeout: Duration,
     pub(super) style: JsonStyle,
@@ -48,8 +50,10 @@ pub(super) struct RouteCall {
     pub(super) route: Arc<Route>,
     pub(super) user: RouteUser,
     pub(super) input: RouteInput,
-    /// The idempotency key to pass to the actor, or an empty string if the request has none.
-    pub(super) idempotency_key: String,
+    /// The idempotency key to pass to the actor.
+    pub(super) idempotency_key: Option<String>,
+    /// The arguments that the actor does not compare when the key is repeated.
+    pub(super) supplied: SuppliedArguments,
     /// The position after which a subscription begins.
     pub(super) after: Position,
 }
@@ -87,6 +91,7 @@ impl Route {
     async fn handle(self: &Arc<Self>, user: RouteUser, request: Request) -> RouteAnswer {
         let sent_key = self.sent_key(request.headers())?;
         let idempotency_key = sent_key.map(|it| user.target.idempotency_key(&it));
+        let uncompared = self.uncompared(request.uri().path());
         let (json, after) = if self.operation.kind.is_get() {
             self.read_query(&request)?
         } else {
@@ -106,7 +111,8 @@ impl Route {
                 supplied: supplied.map_err(HttpProblem::mistake)?,
             },
             user,
-            idempotency_key: idempotency_key.unwrap_or_default(),
+            idempotency_key,
+            supplied: uncompared,
             after,
         };
         let Some(memory) = memory else {
@@ -119,6 +125,18 @@ impl Route {
             (route.operation.handler)(call).await
         }));
         (task.await).map_err(|it| HttpProblem::internal(Handled::Maybe, it.to_string()))?
+    }
+
+    /// Returns the arguments of `set`. Their values may come from the parameters of the path, and a
+    /// request with other parameters is no repetition. So the actor compares the path instead.
+    fn uncompared(&self, path: &str) -> SuppliedArguments {
+        let indexes = self.operation.supplied_indexes();
+        if indexes.is_empty() || !self.format.may_skip_supplied() {
+            return SuppliedArguments::default();
+        }
+        // The last part is left out, because a renamed method has two names.
+        let origin = path.rsplit_once('/').map_or(path, |it| it.0).to_owned();
+        SuppliedArguments { indexes, origin }
     }
 
     /// Returns the `Idempotency-Key` without its quotes, if the operation takes one.

@@ -65,7 +65,8 @@ impl<N, X: 'static> Routes<N, X> {
     /// Supplies an argument of the method that was listed last, from the value of your extractor.
     /// Clients then cannot send it. Use this for the user's id, role or tenant.
     ///
-    /// With an idempotency key, the value must be the same in each repetition of a request.
+    /// The value may change between the repetitions of a request, as a client's address does. Each
+    /// repetition gets the reply to the one that has run.
     ///
     /// # Panics
     ///
@@ -145,18 +146,19 @@ impl<A: Actor + HasMethods, X: 'static> Routes<Name<A>, X> {
         let (finder, method) = (self.finder(), M::own());
         let handler: RouteHandler = Arc::new(move |call| {
             Box::pin(async move {
-                let (route, key) = (&call.route, &call.idempotency_key);
+                let route = &call.route;
                 let (actor, arguments) = (finder.find(&call)?, route.read(&call.input)?);
-                if key.is_empty() {
+                let Some(key) = &call.idempotency_key else {
                     let reply = request::<M>(route, &actor, &arguments)?.await?;
                     return route.reply(M::archive_reply(&reply));
-                }
+                };
                 // Validate the arguments here. If the actor refused them, its error would not tell
                 // the client that the method has not run.
                 drop(request::<M>(route, &actor, &arguments)?);
                 let call = EncodedCall {
                     method,
                     arguments,
+                    supplied: call.supplied,
                     timeout: route.timeout,
                 };
                 call_once(route, &actor, call, key).await

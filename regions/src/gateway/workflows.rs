@@ -83,12 +83,14 @@ fn operation(
         let method = Arc::clone(&method);
         Box::pin(async move {
             let (route, target) = (&call.route, &call.user.target);
+            let has_supplied_input = !route.operation.supplied.is_empty();
             let request = WorkflowCall {
                 system: &route.system,
                 actors: &target.keyed(&route.system, name)?,
                 id: &target.key()?,
                 arguments: route.read(&call.input)?,
-                idempotency_key: Some(&*call.idempotency_key).filter(|it| !it.is_empty()),
+                idempotency_key: call.idempotency_key.as_deref(),
+                supplied: call.supplied,
                 timeout: route.timeout,
                 style: route.style,
             };
@@ -96,6 +98,12 @@ fn operation(
                 // A workflow keeps neither of these answers, so a repetition can succeed.
                 CallEnd::Handler(error) if matches!(error.status(), 404 | 503) => {
                     Err(HttpProblem::returned(&error, Handled::No))
+                }
+                // The input differs from that of the first start only by the program's choice.
+                CallEnd::Handler(error)
+                    if error.status() == 409 && method.is_start() && has_supplied_input =>
+                {
+                    respond(CallEnd::Value(false.to_string()))
                 }
                 end => respond(end),
             }

@@ -474,7 +474,7 @@ impl ClusterBuilder {
         let exchange = GroupExchange::start(&names.groups, &node.app, sessions, view, members);
         let exchange = exchange.await.map_err(JoinError::Control)?;
         let cluster = Cluster {
-            _stores: registrar.stores,
+            stores: registrar.stores,
             joined,
             sessions: Arc::clone(&node.app_sessions),
             node,

@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use quorate::host::{
-    AnyValue, Body, JsonStyle, Schema, SchemaField, SchemaVariant, archive_value, convert_any,
+    AnyValue, Body, JsonStyle, Schema, SchemaField, SchemaVariant, SuppliedArguments,
+    archive_value, convert_any,
 };
 use quorate::message::{Message, Storable};
 use quorate::{CallError, HandlerError, System};
@@ -48,6 +49,8 @@ pub(crate) struct WorkflowCall<'a> {
     pub(crate) arguments: Body,
     /// Only a signal needs an idempotency key, because the other requests are safe to repeat.
     pub(crate) idempotency_key: Option<&'a str>,
+    /// Names the request's only argument, if its value may differ in a repetition.
+    pub(crate) supplied: SuppliedArguments,
     pub(crate) timeout: Duration,
     pub(crate) style: JsonStyle,
 }
@@ -136,6 +139,11 @@ impl WorkflowMethod {
         }
     }
 
+    #[cfg(feature = "gateway")]
+    pub(crate) fn is_start(&self) -> bool {
+        matches!(self.action, Action::Start(_))
+    }
+
     pub(crate) async fn call(&self, call: WorkflowCall<'_>) -> CallEnd {
         self.try_call(&call).await.unwrap_or_else(|end| end)
     }
@@ -147,7 +155,12 @@ impl WorkflowMethod {
             Action::Signal(name, value) => {
                 let request = actor.signal(name.to_owned(), call.value(value)?);
                 match call.idempotency_key {
-                    Some(key) => request.once(key).timeout(timeout).await,
+                    Some(key) => {
+                        // The actor's method has the name of the signal before its value.
+                        let mut supplied = call.supplied.clone();
+                        supplied.indexes.iter_mut().for_each(|it| *it += 1);
+                        request.once(key).supplied(supplied).timeout(timeout).await
+                    }
                     None => request.timeout(timeout).await,
                 }
             }

@@ -13,7 +13,7 @@ use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitF
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Interface, Refusal, probe};
 use crate::durable::callbacks::method_of;
-use crate::durable::once::{self, Attempt, OnceDelivery};
+use crate::durable::once::{self, OnceDelivery, SuppliedAttempt};
 use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::message::schema::CallConversions;
@@ -124,10 +124,15 @@ impl<A: Actor> ActorCell<A> {
         if head.id == once::DURABLE_ID {
             return self.enqueue_durable(head, body, port, has_room);
         }
-        let (attempt, sent) = Attempt::receive(head, body, &port).inspect_err(|_| port.defuse())?;
-        let converted = self.convert((attempt.id, attempt.shape), &sent, conversions);
+        let (received, sent) =
+            SuppliedAttempt::receive(head, body, &port).inspect_err(|_| port.defuse())?;
+        let converted = self.convert(
+            (received.attempt.id, received.attempt.shape),
+            &sent,
+            conversions,
+        );
         let (method, arguments, converter) = converted.inspect_err(|_| port.defuse())?;
-        let call = OnceDelivery::new(attempt, sent, method.own(), converter, port);
+        let call = OnceDelivery::new(received, sent, method.own(), converter, port);
         let head = MessageHead {
             id: method.id,
             shape: method.shape,

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 use tokio::time::{Instant, timeout_at};
 
 use super::sending::{is_transient, locate, send, unless_moved};
-use super::{Attempt, ID};
+use super::{Attempt, SuppliedAttempt};
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::{Passed, Waiter};
 use crate::actor::request::guard::UntrustedSender;
@@ -19,7 +19,7 @@ use crate::header::ref_name::RefName;
 use crate::message::form::Form;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::storage::{IDEMPOTENCY_KEY_BYTES_MAX, digest};
+use crate::storage::{IDEMPOTENCY_KEY_BYTES_MAX, SuppliedArguments, digest};
 
 /// The default timeout of a call with an [idempotency key](Request::once). It is longer than a
 /// fail-over takes.
@@ -96,6 +96,7 @@ impl<'a, M: Method> Request<'a, M> {
             request: self.or_timeout(DEFAULT_ONCE_TIMEOUT),
             key: key.into(),
             earlier: Duration::ZERO,
+            supplied: SuppliedArguments::default(),
         }
     }
 }
@@ -113,6 +114,7 @@ pub struct OnceCall<'a, M: Method> {
     key: String,
     /// The time that had passed since the request's first attempt when `first_attempt` was called.
     earlier: Duration,
+    supplied: SuppliedArguments,
 }
 
 impl<M: Method> OnceCall<'_, M> {
@@ -132,6 +134,13 @@ impl<M: Method> OnceCall<'_, M> {
     /// Without `first_attempt`, each call counts as new.
     pub fn first_attempt(mut self, at: SystemTime) -> Self {
         self.earlier = at.elapsed().unwrap_or_default();
+        self
+    }
+
+    /// Names the arguments that may differ in a repetition.
+    #[doc(hidden)]
+    pub fn supplied(mut self, supplied: SuppliedArguments) -> Self {
+        self.supplied = supplied;
         self
     }
 
@@ -160,6 +169,8 @@ impl<M: Method> OnceCall<'_, M> {
                 arguments: archive(Form::Message)?.to_vec(),
             }
         };
+        let supplied = self.supplied;
+        let attempt = SuppliedAttempt { attempt, supplied };
         let (reply, system, sender) =
             repeat(to, first, M::NAME, attempt, timeout.min(LONGEST)).await?;
         let _sender = UntrustedSender::enter(sender.as_ref());
@@ -200,10 +211,10 @@ pub(super) async fn repeat<A: Actor>(
     to: &RawRef<A>,
     FirstSend { passed, is_delayed }: FirstSend,
     method: &'static str,
-    mut attempt: Attempt,
+    mut call: SuppliedAttempt,
     timeout: Duration,
 ) -> Result<ReceivedReply, CallError> {
-    let (began, earlier) = (Instant::now(), attempt.age);
+    let (began, earlier) = (Instant::now(), call.attempt.age);
     let target = match &to.to {
         To::Redirected(target) => Some(target),
         To::Local(_) | To::Remote(_) => None,
@@ -229,9 +240,9 @@ pub(super) async fn repeat<A: Actor>(
         let located = timeout_at(deadline, locate(to, outdated, Waiter::of_call(deadline))).await;
         let failure = match located.map_err(|_| CallError::Timeout)? {
             Ok((at, version)) => {
-                attempt.age = earlier.saturating_add(began.elapsed());
+                call.attempt.age = earlier.saturating_add(began.elapsed());
                 let sending = unless_moved(to, async {
-                    send(&at, (ID, &attempt), deadline, follows)?.await
+                    send(&at, call.request(), deadline, follows)?.await
                 });
                 let sent = timeout_at(deadline, sending).await;
                 let failure = match sent.map_err(|_| CallError::Timeout)? {
@@ -267,7 +278,7 @@ pub(super) async fn repeat<A: Actor>(
             lost_nodes += 1;
             if lost_nodes > 1 {
                 wait = LOSS_PAUSE_MIN * 4u32.saturating_pow(lost_nodes - 2);
-                log_lost_nodes(to, method, &attempt.key, lost_nodes);
+                log_lost_nodes(to, method, &call.attempt.key, lost_nodes);
             }
         }
         let goes_on = is_transient(&failure, follows)

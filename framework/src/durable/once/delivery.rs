@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::Attempt;
 use super::return_address::{ReplyKind, ReturnAddress};
+use super::{Attempt, ID, SUPPLIED_ID, SuppliedAttempt};
 use crate::actor::cell::envelope::Item;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::request::converted::Converter;
@@ -29,7 +29,7 @@ use crate::mutations::ActorMutation;
 use crate::runtime::lock::Mutex;
 use crate::storage::{
     AttemptAnswer, DurableAttempt, IDEMPOTENCY_KEY_BYTES_MAX, ItemBatch, MessageKind,
-    ReceivedAttempt, ReceivedCall, SUPERSEDED, SaveError, SavedMessage,
+    ReceivedAttempt, ReceivedCall, SUPERSEDED, SaveError, SavedMessage, SuppliedArguments,
 };
 
 /// The most messages in the mailbox whose receipts are read ahead.
@@ -62,26 +62,33 @@ struct ReplyRoute {
     gated: Option<Answerer>,
 }
 
-impl Attempt {
+impl SuppliedAttempt {
     /// Reads an attempt, and takes its arguments out.
     pub(crate) fn receive(
         head: &MessageHead,
         body: &Body,
         caller: &RemotePort,
     ) -> Result<(Self, Body), Refusal> {
-        let attempt = decode_reply::<Self>(body).ok();
-        let is_valid = |it: &Self| it.key.len() <= IDEMPOTENCY_KEY_BYTES_MAX && caller.is_call();
-        let attempt = attempt.filter(|it| head.shape == Self::SHAPE && is_valid(it));
-        let mut attempt = attempt.ok_or(Refusal::Malformed)?;
-        let arguments = Body::new(std::mem::take(&mut attempt.arguments).into());
-        Ok((attempt, arguments))
+        let call = match head.id {
+            SUPPLIED_ID if head.shape == Self::SHAPE => decode_reply::<Self>(body).ok(),
+            ID if head.shape == Attempt::SHAPE => decode_reply(body).ok().map(|attempt| Self {
+                attempt,
+                supplied: SuppliedArguments::default(),
+            }),
+            _ => None,
+        };
+        let is_valid = |it: &Self| it.attempt.key.len() <= IDEMPOTENCY_KEY_BYTES_MAX;
+        let call = call.filter(|it| is_valid(it) && caller.is_call());
+        let mut call = call.ok_or(Refusal::Malformed)?;
+        let arguments = Body::new(std::mem::take(&mut call.attempt.arguments).into());
+        Ok((call, arguments))
     }
 }
 
 impl OnceDelivery {
     /// Begins the delivery of an attempt, whose `arguments` have the caller's types.
     pub(crate) fn new(
-        attempt: Attempt,
+        SuppliedAttempt { attempt, supplied }: SuppliedAttempt,
         arguments: Body,
         method: OwnMethod,
         converter: Option<Converter>,
@@ -91,6 +98,7 @@ impl OnceDelivery {
             key: attempt.key,
             digest: attempt.digest,
             arguments,
+            supplied,
             method,
             conversion: converter.as_ref().map(|it| Arc::clone(&it.conversion)),
         };

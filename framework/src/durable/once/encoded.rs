@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::call::{FirstSend, pass_throttle, repeat};
 use super::durable::REDIRECT_PAUSE;
 use super::sending::{call_endpoint, locate, not_sent, unpack};
-use super::{Attempt, ID};
+use super::{Attempt, SuppliedAttempt};
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::{RawRef, To};
@@ -27,7 +27,7 @@ use crate::lease::fencing::FencingToken;
 use crate::message::schema::OwnMethod;
 use crate::message::{Body, FrameBuf};
 use crate::runtime::erased::BoxFuture;
-use crate::storage::{IDEMPOTENCY_KEY_BYTES_MAX, digest};
+use crate::storage::{IDEMPOTENCY_KEY_BYTES_MAX, SuppliedArguments, digest};
 use crate::{metrics, trace};
 
 /// A call with encoded arguments, from a caller that is not an actor. Its result is the archive of
@@ -38,6 +38,8 @@ pub struct EncodedCall {
     pub method: OwnMethod,
     /// The archive of the arguments, with its refs in their saved form.
     pub arguments: Body,
+    /// The arguments that may differ in a repetition.
+    pub supplied: SuppliedArguments,
     /// The time for the whole call.
     pub timeout: Duration,
 }
@@ -132,19 +134,21 @@ impl EncodedCall {
         reply.map(|(reply, ..)| reply)
     }
 
-    fn attempt(&self, key: &str, age: Duration) -> Result<Attempt, CallError> {
+    fn attempt(&self, key: &str, age: Duration) -> Result<SuppliedAttempt, CallError> {
         if key.len() > IDEMPOTENCY_KEY_BYTES_MAX {
             return Err(CallError::KeyTooLong);
         }
         let arguments = self.arguments.as_bytes();
-        Ok(Attempt {
+        let attempt = Attempt {
             key: key.to_owned(),
             age,
             digest: digest(self.method.name, arguments),
             id: self.method.id,
             shape: self.method.shape,
             arguments: arguments.to_vec(),
-        })
+        };
+        let supplied = self.supplied.clone();
+        Ok(SuppliedAttempt { attempt, supplied })
     }
 
     /// Calls the actor behind an untyped ref. `actor` is the wire name of its type, for errors. The
@@ -164,10 +168,11 @@ impl EncodedCall {
                 return follow(system, &*to, message, deadline).await;
             };
             let attempt = self.attempt(key, Duration::ZERO).map_err(Failure::Lost)?;
-            let body = archived(|buf| encode(&attempt, buf)).map(Body::from_buf);
+            let (id, attempt) = attempt.request();
+            let body = archived(|buf| attempt.encode(buf)).map(Body::from_buf);
             let body = body.map_err(|error| Failure::Lost(CallError::not_encoded(&error)))?;
             unpack(Some(
-                follow(system, &*to, (ID, Attempt::SHAPE, &body), deadline).await,
+                follow(system, &*to, (id, attempt.shape(), &body), deadline).await,
             ))
         };
         let failed = |failure: Failure| {

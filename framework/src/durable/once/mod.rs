@@ -31,19 +31,23 @@ pub(crate) use self::delivery::{OnceDelivery, expect_attempts};
 pub(crate) use self::durable::DURABLE_ID;
 pub(crate) use self::encoded::AnyRef;
 pub use self::encoded::{EncodedCall, FailedCall};
+use self::sending::AnyAttempt;
 pub(crate) use self::unnamed::courier_of;
 use crate::actor::request::CallError;
 use crate::message::{Body, decode_reply, shape};
-use crate::storage::{AttemptAnswer, DurableAttempt};
+use crate::storage::{AttemptAnswer, DurableAttempt, SuppliedArguments};
 
 /// The message id of every attempt of a `once` call. It cannot clash with a method's id, because no
 /// method can have this name.
 const ID: u64 = shape::message_id("quorate", "once-only call");
 
+/// The message id of a [`SuppliedAttempt`].
+const SUPPLIED_ID: u64 = shape::message_id("quorate", "once-only call with supplied arguments");
+
 /// Returns whether a request with this id is an attempt.
 #[inline]
 pub(crate) fn is_attempt(id: u64) -> bool {
-    id == ID || id == DURABLE_ID
+    id == ID || id == DURABLE_ID || id == SUPPLIED_ID
 }
 
 /// Returns the id of the method that an attempt would run on an actor with this wire name. `None`
@@ -51,6 +55,7 @@ pub(crate) fn is_attempt(id: u64) -> bool {
 pub(crate) fn carried_method(actor: &str, id: u64, body: &Body) -> Option<u64> {
     match id {
         ID => Some(decode_reply::<Attempt>(body).ok()?.id),
+        SUPPLIED_ID => Some(decode_reply::<SuppliedAttempt>(body).ok()?.attempt.id),
         DURABLE_ID => {
             let message = decode_reply::<DurableAttempt>(body).ok()?.take_message()?;
             Some(shape::message_id(actor, &message.method))
@@ -70,6 +75,24 @@ pub(crate) struct Attempt {
     pub(crate) id: u64,
     pub(crate) shape: u64,
     arguments: Vec<u8>,
+}
+
+/// An attempt with its supplied arguments. If it has none, only the attempt is sent.
+#[quorate::message]
+pub(crate) struct SuppliedAttempt {
+    pub(crate) attempt: Attempt,
+    supplied: SuppliedArguments,
+}
+
+impl SuppliedAttempt {
+    /// Returns the id and the content of the request.
+    fn request(&self) -> (u64, &dyn AnyAttempt) {
+        if self.supplied.indexes.is_empty() {
+            (ID, &self.attempt)
+        } else {
+            (SUPPLIED_ID, self)
+        }
+    }
 }
 
 impl AttemptAnswer {

@@ -19,10 +19,27 @@ use crate::header::current;
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
-use crate::message::{Body, Message, decode_reply, encode};
+use crate::message::{Body, EncodeError, FrameBuf, Message, decode_reply, encode};
 use crate::runtime::lock::Mutex;
 use crate::storage::{AttemptAnswer, SaveError};
 use crate::trace;
+
+/// The content of a request that is an attempt.
+pub(super) trait AnyAttempt: Sync {
+    fn shape(&self) -> u64;
+
+    fn encode(&self, buf: &mut FrameBuf<'_>) -> Result<(), EncodeError>;
+}
+
+impl<M: Message + Sync> AnyAttempt for M {
+    fn shape(&self) -> u64 {
+        M::SHAPE
+    }
+
+    fn encode(&self, buf: &mut FrameBuf<'_>) -> Result<(), EncodeError> {
+        encode(self, buf)
+    }
+}
 
 /// Waits for the reply to an attempt, but gives up if the actor has moved. The idempotency key
 /// makes it safe to repeat the attempt at the new instance.
@@ -72,9 +89,9 @@ pub(super) async fn locate<A: Actor>(
 }
 
 /// Sends an attempt at once, so that attempts keep their order. Returns a future for its reply.
-pub(super) fn send<A: Actor, M: Message>(
+pub(super) fn send<A: Actor>(
     to: &RawRef<A>,
-    (id, attempt): (u64, &M),
+    (id, attempt): (u64, &dyn AnyAttempt),
     deadline: Instant,
     follows: bool,
 ) -> Result<impl Future<Output = Result<ReceivedReply, Failure>>, Failure> {
@@ -84,7 +101,7 @@ pub(super) fn send<A: Actor, M: Message>(
     let mut head = MessageHead {
         target: 0,
         id,
-        shape: M::SHAPE,
+        shape: attempt.shape(),
         token: token.map_err(|_| Failure::Refused(Refusal::LeaseExpired))?,
         deadline: Some(deadline.saturating_duration_since(Instant::now())),
         trace: trace::current(),
@@ -98,7 +115,7 @@ pub(super) fn send<A: Actor, M: Message>(
             return Err(Failure::Lost(CallError::SelfCall));
         }
         To::Local(cell) if cell.header.accepts(pin) => {
-            let body = Body::from_buf(archived(|buf| encode(attempt, buf)).map_err(not_encoded)?);
+            let body = Body::from_buf(archived(|buf| attempt.encode(buf)).map_err(not_encoded)?);
             let caller = LocalCaller(cell.system().clone(), Mutex::new(Some(sender)));
             let port = RemotePort::new(Arc::new(caller), RequestId(0));
             let deliver = || cell.deliver_attempt(&head, &body, port, pin);
@@ -109,7 +126,7 @@ pub(super) fn send<A: Actor, M: Message>(
         To::Remote(remote) => {
             head.target = remote.target;
             let link = &*remote.link;
-            match link.send(head, &mut |buf| encode(attempt, buf), Some(sender)) {
+            match link.send(head, &mut |buf| attempt.encode(buf), Some(sender)) {
                 Ok(id) => id.map(|id| SentCall(link, id)),
                 Err(error) => return Err(not_sent(error, follows)),
             }

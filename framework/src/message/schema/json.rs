@@ -44,6 +44,27 @@ impl Layout {
         Ok(json.text)
     }
 
+    /// Returns the JSON of each field of a record on a line, except for the fields with the
+    /// `omitted` indexes. The text has no names of these fields, because arguments may be renamed.
+    pub(crate) fn json_without(&self, archive: &[u8], omitted: &[u32]) -> Result<String, Mismatch> {
+        let Structure::Record(fields) = &self.structure else {
+            return Err(Mismatch::new("has no fields"));
+        };
+        if self.has_opaque_part() {
+            return Err(Mismatch::new("is opaque"));
+        }
+        let input = Input(archive);
+        let (root, mut json) = (
+            input.root(self.size)?,
+            Json::new(input, JsonStyle::default(), 0),
+        );
+        for (_, field) in (0..).zip(fields).filter(|it| !omitted.contains(&it.0)) {
+            json.value(&field.layout, root + field.offset)?;
+            json.text.push('\n');
+        }
+        Ok(json.text)
+    }
+
     /// Returns the JSON of a part of an archive.
     pub(super) fn json_at(&self, input: Input<'_>, at: usize) -> Result<String, Mismatch> {
         let mut json = Json::new(input, JsonStyle::default(), 0);

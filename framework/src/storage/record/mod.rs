@@ -48,6 +48,7 @@ pub(crate) use self::message::{AnswerForm, Callback, MessageKind, SavedMessage};
 pub(super) use self::message::{put_name, take_name};
 pub(crate) use self::packed::{Contents, Extras, TAG_BYTES, append_tail, has_spaces};
 pub(crate) use self::reminder::Reminder;
+pub use self::repetition::SuppliedArguments;
 pub(crate) use self::repetition::{AttemptAnswer, ReceivedCall, digest};
 pub(crate) use self::risk::Risk;
 pub use self::saved_trace::SavedTrace;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::key_receipts::KeyReceipt;
 use crate::message::form::Form;
-use crate::message::schema::{CallConversion, Conversion, OwnMethod, Signature};
+use crate::message::schema::{CallConversion, Conversion, Layout, OwnMethod, Signature};
 use crate::message::{Body, shape};
 use crate::storage::stored::{StoredData, prefixed};
 use crate::storage::{SaveError, StoredState};
@@ -20,9 +20,21 @@ pub(crate) struct ReceivedCall {
     pub(crate) key: String,
     pub(crate) digest: u64,
     pub(crate) arguments: Body,
+    pub(crate) supplied: SuppliedArguments,
     pub(crate) method: OwnMethod,
     /// Set if the caller has other types than this program.
     pub(crate) conversion: Option<Arc<CallConversion>>,
+}
+
+/// The arguments that a server has added to its client's request. They may differ in a repetition,
+/// so they are not compared.
+#[quorate::message]
+#[derive(Clone, Debug, Default)]
+pub struct SuppliedArguments {
+    /// The indexes of those arguments.
+    pub indexes: Vec<u32>,
+    /// The text that is compared in their place, such as the path of the request.
+    pub origin: String,
 }
 
 /// The answer to an attempt. All variants but `Reply` correspond to variants of `CallError`.
@@ -58,11 +70,10 @@ pub(crate) fn digest(method: &str, arguments: &[u8]) -> u64 {
 impl ReceivedCall {
     /// Returns the digest that the caller would have sent if it had the types of this program.
     pub(crate) fn own_digest(&self) -> u64 {
-        let converted = self
-            .conversion
-            .as_ref()
-            .and_then(|it| self.digest_after(&it.arguments));
-        converted.unwrap_or(self.digest)
+        let conversion = self.conversion.as_ref().map(|it| &it.arguments);
+        (self.partial_digest(conversion, &self.method.arguments.layout))
+            .or_else(|| self.digest_after(conversion?))
+            .unwrap_or(self.digest)
     }
 
     /// Returns the answer to this call, whose idempotency key already has the receipt `first`.
@@ -87,7 +98,11 @@ impl ReceivedCall {
         let mut known = known.filter(fits_reply);
         let is_repeated = |first_types: &Signature| {
             let conversion = Conversion::between(&caller.arguments, &first_types.arguments);
-            conversion.is_ok_and(|it| self.digest_after(&it) == Some(first.digest))
+            // The first call may have had no supplied arguments, as one from a program in Rust.
+            conversion.is_ok_and(|it| {
+                self.digest_after(&it) == Some(first.digest)
+                    || self.partial_digest(Some(&it), &first_types.arguments) == Some(first.digest)
+            })
         };
         let without_reply = |is_repeated| {
             if is_repeated {
@@ -118,6 +133,24 @@ impl ReceivedCall {
         }
         let arguments = conversion.apply_in(Form::Saved, &self.arguments).ok()?;
         Some(digest(self.method.name, arguments.as_bytes()))
+    }
+
+    /// Returns the digest without the supplied arguments, if there are any. The conversion leads to
+    /// the types of `layout`.
+    fn partial_digest(&self, conversion: Option<&Conversion>, layout: &Layout) -> Option<u64> {
+        let SuppliedArguments { indexes, origin } = &self.supplied;
+        if indexes.is_empty() {
+            return None;
+        }
+        let arguments = match conversion.filter(|it| !it.is_identity()) {
+            Some(conversion) => conversion.apply_in(Form::Saved, &self.arguments).ok()?,
+            None => self.arguments.clone(),
+        };
+        let json = layout.json_without(arguments.as_bytes(), indexes).ok()?;
+        Some(digest(
+            self.method.name,
+            format!("{origin}\n{json}").as_bytes(),
+        ))
     }
 }
 

@@ -67,7 +67,8 @@ impl Drop for ExpireOnDrop {
 pub struct Cluster {
     /// The only strong reference to the stores, so that refs which outlive the cluster do not keep
     /// its files open.
-    pub(super) _stores: Arc<NodeStores>,
+    #[cfg_attr(not(feature = "gateway"), expect(dead_code))]
+    pub(crate) stores: Arc<NodeStores>,
     pub(crate) node: NodeRuntime,
     /// Answers over HTTP until the cluster is dropped.
     pub(super) admin: Admin,

@@ -22,6 +22,7 @@ mod load;
 mod missing_keys;
 pub(crate) mod program;
 mod requests;
+mod supplied;
 mod unsaved;
 mod workflows;
 

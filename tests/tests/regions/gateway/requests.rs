@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate::host::SuppliedArguments;
 use quorate_regions::testing::TestCluster;
 use serde_json::json;
 use tests::log_capture::LogCapture;
@@ -36,7 +37,14 @@ fn a_repeated_payment_counts_once_and_no_user_reads_the_reply_of_another() {
         // Later releases must find the keys that this one has saved.
         let treasury = cluster.node("east", 0).singleton(TREASURY);
         let saved = "http:bcba5ca838f932b82b783a74e0d5891781854c3f31264cbf81e3d4dd0c03cdb8";
-        assert!(treasury.pay("ann", 5).once(saved).await.is_ok());
+        let repeated = treasury
+            .pay("bob", 5)
+            .once(saved)
+            .supplied(SuppliedArguments {
+                indexes: vec![0],
+                origin: "/treasury".to_owned(),
+            });
+        assert!(repeated.await.is_ok());
         assert_eq!(bob.get("/reserve?for=extractors").await, (200, json!(15)));
 
         // Each decoding of a `HashMap` has another order.
