@@ -19,6 +19,7 @@ pub const fn cast_head(target: u64) -> RequestHead {
         singleton: 0,
         epoch: 0,
         timeout: None,
+        has_short_wait: false,
         trace: None,
     }
 }

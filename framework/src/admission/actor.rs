@@ -16,6 +16,7 @@
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use super::CallKind;
 use super::backlog::Backlog;
 use super::queue::{AdmissionQueue, Priority, SlotKind, StoreSlot};
 use crate::runtime::inline::HandlerTime;
@@ -107,12 +108,12 @@ impl ActorAdmission {
         self: &Arc<Self>,
         load: MailboxLoad,
         deadline: Instant,
-        has_begun: bool,
+        kind: CallKind,
     ) -> bool {
-        let mut state = self.state.lock();
+        let (mut state, has_begun) = (self.state.lock(), kind == CallKind::Begun);
         let is_first = !std::mem::replace(&mut state.has_been_called, true);
         if (has_begun || !is_first) && (state.backlog.is_some() || self.queue.may_refuse()) {
-            let (now, call) = (Instant::now(), (deadline, has_begun));
+            let (now, call) = (Instant::now(), (deadline, kind));
             let is_admitted = (state.admit(now, load, call) || self.queue.refuse())
                 && (!self.queue.may_refuse()
                     || self.queue.admit(now, self.slices(load, 1) - 1, call));
@@ -229,8 +230,8 @@ impl ActorAdmission {
 
 impl State {
     /// Returns whether a call may enter, judging only by the wait in the mailbox.
-    fn admit(&mut self, now: Instant, load: MailboxLoad, call: (Instant, bool)) -> bool {
-        let (deadline, has_begun) = call;
+    fn admit(&mut self, now: Instant, load: MailboxLoad, call: (Instant, CallKind)) -> bool {
+        let (deadline, kind) = call;
         let Some(backlog) = &mut self.backlog else {
             return true;
         };
@@ -238,12 +239,12 @@ impl State {
         // call to a full mailbox is treated as having an endless wait. Otherwise such
         // callers would pile up.
         let ahead = match load.messages {
-            messages if has_begun => (messages + load.outside) as usize,
+            messages if kind == CallKind::Begun => (messages + load.outside) as usize,
             _ if load.is_full && backlog.is_overloaded() => usize::MAX,
             messages => messages as usize,
         };
         let left = deadline.saturating_duration_since(now);
-        backlog.admit(now, (load.messages as usize, ahead, 0), (left, has_begun))
+        backlog.admit(now, (load.messages as usize, ahead, 0), (left, kind))
     }
 
     /// Measures the mailbox at the start of a time slice. Returns the number of messages that the

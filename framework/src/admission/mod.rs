@@ -3,6 +3,7 @@
 //!
 //! ```text
 //! backlog        how long a new call would wait in a queue, and whether it is refused    (pure)
+//! call_kind      how long a call may wait, by its sender
 //! store_window   how many loads and saves of one name may be under way                   (pure)
 //! queue          the actors of one name that wait for the processor or for their store
 //! actor          one actor's place in that queue, and the predicted wait in its mailbox
@@ -14,12 +15,16 @@
 
 mod actor;
 mod backlog;
+mod call_kind;
 mod queue;
 mod retry_budget;
 mod store_window;
 mod throttle;
 
 pub(crate) use self::actor::{ActorAdmission, MailboxLoad};
+pub(crate) use self::backlog::SHORT_WAIT;
+pub use self::call_kind::with_short_wait;
+pub(crate) use self::call_kind::{CallKind, has_short_wait};
 pub use self::queue::{AdmissionQueue, SlotKind, StoreSlot};
 pub use self::retry_budget::RetryBudget;
 pub(crate) use self::throttle::{CallClass, is_unthrottled};

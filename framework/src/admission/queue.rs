@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 
+use super::CallKind;
 use super::actor::ActorAdmission;
 use super::backlog::Backlog;
 use super::store_window::StoreWindow;
@@ -128,7 +129,7 @@ impl AdmissionQueue {
     /// Waits until an actor may start for a new call, and returns the slot for its load. `None` if
     /// the call would miss its deadline.
     pub async fn admit_start(self: &Arc<Self>, deadline: Instant) -> Option<StoreSlot> {
-        if self.may_refuse() && !self.admit(Instant::now(), 0, (deadline, false)) {
+        if self.may_refuse() && !self.admit(Instant::now(), 0, (deadline, CallKind::New)) {
             return None;
         }
         if !self.must_wait.load(Ordering::Relaxed) {
@@ -183,12 +184,12 @@ impl AdmissionQueue {
         self: &Arc<Self>,
         now: Instant,
         slices: usize,
-        (deadline, has_begun): (Instant, bool),
+        (deadline, kind): (Instant, CallKind),
     ) -> bool {
         let left = deadline.saturating_duration_since(now);
         let is_admitted = self.change(|state| {
             let with_new_work = |begun| begun + begun / (SLICES_A_NEW_ONE as usize - 1);
-            let (rivals, excused) = if has_begun {
+            let (rivals, excused) = if kind == CallKind::Begun {
                 let begun = with_new_work(state.waiters[Priority::Begun as usize].len());
                 // The first calls of new actors wait with the work that has begun, but belong to
                 // the flood of new calls, which must leave room for that work.
@@ -206,7 +207,7 @@ impl AdmissionQueue {
             (state.backlog).admit(
                 now,
                 (state.slices, ahead, excused),
-                (left.saturating_sub(in_store), has_begun),
+                (left.saturating_sub(in_store), kind),
             )
         });
         is_admitted || self.refuse()

@@ -99,7 +99,7 @@ pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
 // Admission.
 pub use self::work::{admission_queue, deadline_of, refuse_as_busy};
 pub use crate::admission::{
-    AdmissionQueue, RetryBudget, SlotKind, StoreSlot, Throttle, unthrottled,
+    AdmissionQueue, RetryBudget, SlotKind, StoreSlot, Throttle, unthrottled, with_short_wait,
 };
 
 // The rights of peers.

@@ -6,6 +6,7 @@ use axum::extract::FromRequestParts;
 use futures_util::future::BoxFuture;
 use quorate::host::{
     Body, EncodeError, Schema, archive_value, read_value, schema_of, with_change_check,
+    with_short_wait,
 };
 use quorate::message::Encodable;
 use quorate::{CallError, HandlerError, System};
@@ -138,7 +139,7 @@ async fn run(route: Arc<Route>, is_once: bool, work: Result<Work, HttpProblem>) 
     }
     let task = tokio::spawn(quorate::host::erased(async move {
         let _guard = guard;
-        tokio::time::timeout(timeout, work).await
+        tokio::time::timeout(timeout, with_short_wait(work)).await
     }));
     let ended = task.await;
     let ended = ended.map_err(|it| HttpProblem::internal(Handled::Maybe, it.to_string()))?;

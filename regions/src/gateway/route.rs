@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
 use percent_encoding::percent_decode_str;
 use quorate::System;
-use quorate::host::{Body, EncodeError, JsonStyle, Layout, SuppliedArguments};
+use quorate::host::{Body, EncodeError, JsonStyle, Layout, SuppliedArguments, with_short_wait};
 use quorate::streams::Position;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -116,13 +116,13 @@ impl Route {
             after,
         };
         let Some(memory) = memory else {
-            return (self.operation.handler)(call).await;
+            return with_short_wait((self.operation.handler)(call)).await;
         };
         // The decoded request outlasts a disconnection, so a task keeps its memory reserved.
         let route = Arc::clone(self);
         let task = tokio::spawn(quorate::host::erased(async move {
             let _memory = memory;
-            (route.operation.handler)(call).await
+            with_short_wait((route.operation.handler)(call)).await
         }));
         (task.await).map_err(|it| HttpProblem::internal(Handled::Maybe, it.to_string()))?
     }

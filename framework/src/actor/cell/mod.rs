@@ -71,7 +71,7 @@ use crate::actor::cell::state::StateCell;
 use crate::actor::request::Refusal;
 use crate::actor::start::start_fn::StartFn;
 use crate::actor::system::System;
-use crate::admission::MailboxLoad;
+use crate::admission::{CallKind, MailboxLoad};
 use crate::header::current::ActingActor;
 use crate::header::exit::ExitReason;
 use crate::header::link::{ExitError, ExitSignal, LinkEnd, Via};
@@ -80,7 +80,6 @@ use crate::header::policy::{Policy, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{HasHeader, Header, HeaderRef};
 use crate::id::ActorId;
-use crate::lease::fencing::FencingToken;
 use crate::runtime::erased::erased;
 use crate::runtime::inline::HandlerTime;
 use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Schedule};
@@ -312,18 +311,18 @@ impl<A: Actor> ActorCell<A> {
         }
     }
 
-    /// Whether a call from the sender of `token` is [admitted](crate::admission).
+    /// Whether a call is [admitted](crate::admission).
     #[inline]
-    pub(crate) fn admits(&self, token: FencingToken, deadline: Instant) -> bool {
+    pub(crate) fn admits(&self, kind: CallKind, deadline: Instant) -> bool {
         let Some(admission) = self.header.admission() else {
             return true;
         };
-        let (mut load, has_begun) = (self.load(), token != FencingToken::NONE);
+        let mut load = self.load();
         load.is_busy = self.header.is_busy();
-        if has_begun && self.mailbox.is_awaited() {
+        if kind == CallKind::Begun && self.mailbox.is_awaited() {
             load.outside = self.mailbox.waiting() as u32;
         }
-        admission.admit(load, deadline.into_std(), has_begun)
+        admission.admit(load, deadline.into_std(), kind)
     }
 
     pub(crate) fn load(&self) -> MailboxLoad {

@@ -415,6 +415,7 @@ fn cast_remote<M: Method>(
         shape: wire.shape,
         token,
         deadline: None,
+        has_short_wait: false,
         trace: trace::current(),
     };
     match remote

@@ -41,6 +41,8 @@ pub(crate) struct MessageHead {
     pub(crate) token: FencingToken,
     /// Time left until the caller's deadline. `None` for a cast.
     pub(crate) deadline: Option<Duration>,
+    /// Whether the call is admitted only to a short queue (A10).
+    pub(crate) has_short_wait: bool,
     /// The trace within which the message was sent.
     pub(crate) trace: Option<TraceParent>,
 }

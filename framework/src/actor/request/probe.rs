@@ -168,6 +168,7 @@ impl WaitProbe {
             shape: Self::SHAPE,
             token: FencingToken::NONE,
             deadline: Some(deadline.saturating_duration_since(Instant::now())),
+            has_short_wait: false,
             trace: None,
         };
         let (sender, reply) = oneshot::channel();

@@ -10,11 +10,12 @@ use tokio::time::{Instant, timeout_at};
 use super::sending::{is_transient, locate, send, unless_moved};
 use super::{Attempt, SuppliedAttempt};
 use crate::actor::refs::raw_ref::{RawRef, To};
-use crate::actor::refs::redirect::{Passed, Waiter};
+use crate::actor::refs::redirect::{Passed, RedirectTarget, Waiter};
 use crate::actor::request::guard::UntrustedSender;
 use crate::actor::request::node_link::{ReceivedReply, archived};
 use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request, stored_name};
 use crate::actor::{Actor, outputs};
+use crate::admission::has_short_wait;
 use crate::header::ref_name::RefName;
 use crate::message::form::Form;
 use crate::metrics;
@@ -286,7 +287,7 @@ pub(super) async fn repeat<A: Actor>(
             && Instant::now() + wait < deadline
             // A retry after `Busy` takes from the retry budget, unless an earlier attempt may have
             // been handled: then the caller must learn the result.
-            && (failure != BUSY || doubt.is_some() || target.is_some_and(|it| it.retries().take()));
+            && (failure != BUSY || doubt.is_some() || target.is_some_and(|it| may_retry(it)));
         let is_refused = matches!(failure, Failure::Refused(_));
         let error = failure.into_error(A::NAME, method);
         if !is_refused && error.may_have_been_handled() {
@@ -319,7 +320,7 @@ pub(super) async fn pass_throttle<A: Actor>(
     };
     let deadline = Instant::now() + timeout.min(LONGEST);
     let passed = target.throttle.pass(deadline, &**target);
-    if passed.is_none() && !(PAUSE_MAX < timeout && target.retries().take()) {
+    if passed.is_none() && !(PAUSE_MAX < timeout && may_retry(target)) {
         // Otherwise a caller that tries again at once would never yield.
         tokio::task::coop::consume_budget().await;
         return Err(CallError::Busy);
@@ -328,6 +329,12 @@ pub(super) async fn pass_throttle<A: Actor>(
         passed: passed.unwrap_or_default(),
         is_delayed: passed.is_none(),
     })
+}
+
+/// Takes the retry of a refused call from its budget. A call with a short wait has none, because
+/// its client waits for a quick answer, and retries by itself (A10).
+fn may_retry<A: Actor>(target: &RedirectTarget<A>) -> bool {
+    !has_short_wait() && target.retries().take()
 }
 
 fn log_lost_nodes<A: Actor>(to: &RawRef<A>, method: &str, request: &str, lost_nodes: u32) {

@@ -23,6 +23,7 @@ use crate::actor::request::node_link::{
 };
 use crate::actor::request::{CallError, Failure, LONGEST, Refusal};
 use crate::actor::system::System;
+use crate::admission::has_short_wait;
 use crate::lease::fencing::FencingToken;
 use crate::message::schema::OwnMethod;
 use crate::message::{Body, FrameBuf};
@@ -205,6 +206,7 @@ async fn follow(
             shape,
             token: FencingToken::NONE,
             deadline: Some(deadline.saturating_duration_since(Instant::now())),
+            has_short_wait: has_short_wait(),
             trace: trace::current(),
         };
         let sending = async {

@@ -15,6 +15,7 @@ use crate::actor::request::node_link::{
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::system::System;
+use crate::admission::has_short_wait;
 use crate::header::current;
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
@@ -104,6 +105,7 @@ pub(super) fn send<A: Actor>(
         shape: attempt.shape(),
         token: token.map_err(|_| Failure::Refused(Refusal::LeaseExpired))?,
         deadline: Some(deadline.saturating_duration_since(Instant::now())),
+        has_short_wait: has_short_wait(),
         trace: trace::current(),
     };
     let (sender, reply) = oneshot::channel();
@@ -162,6 +164,7 @@ pub(super) async fn send_to_endpoint<M: Message>(
         shape: M::SHAPE,
         token: FencingToken::NONE,
         deadline: None,
+        has_short_wait: false,
         trace: trace::current(),
     };
     let not_encoded = |error| Failure::Lost(CallError::not_encoded(&error));

@@ -118,6 +118,7 @@ impl EarlyRedirector {
             shape: KeyRequest::SHAPE,
             token: FencingToken::NONE,
             deadline: Some(timeout),
+            has_short_wait: false,
             trace: None,
         };
         let request = KeyRequest {

@@ -412,6 +412,7 @@ impl Delivery {
             shape: head.shape,
             token: token_of(head),
             deadline: head.timeout,
+            has_short_wait: head.has_short_wait,
             trace: head.trace,
         };
         let _sender = self.guarded.as_ref().map(|peer| {

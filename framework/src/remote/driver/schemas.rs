@@ -69,6 +69,7 @@ impl Announced {
             singleton: 0,
             epoch: 0,
             timeout: None,
+            has_short_wait: false,
             trace: None,
         };
         session.outgoing().credits.spend(0, archive.len());

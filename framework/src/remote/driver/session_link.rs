@@ -100,6 +100,7 @@ impl NodeLink for SessionLink {
             singleton: head.token.singleton,
             epoch: head.token.epoch,
             timeout: head.deadline,
+            has_short_wait: head.has_short_wait,
             trace: head.trace,
         });
         let sent = match state {

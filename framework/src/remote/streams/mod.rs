@@ -124,6 +124,7 @@ fn cast_head(kind: u64, stream: u64) -> RequestHead {
         singleton: 0,
         epoch: 0,
         timeout: None,
+        has_short_wait: false,
         trace: None,
     }
 }

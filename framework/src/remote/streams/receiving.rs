@@ -142,6 +142,7 @@ impl Claim {
             shape: CLAIM,
             token: FencingToken::NONE,
             deadline: None,
+            has_short_wait: false,
             trace: None,
         };
         let schema = Body::new(schema.text.as_str().into());

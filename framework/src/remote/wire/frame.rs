@@ -24,6 +24,12 @@ pub use super::header::{
 pub use super::header::{BODY_BYTES_MAX, CONTROL_BYTES_MAX};
 use crate::trace::TraceParent;
 
+/// The values in the last field of a request's head. A series has 2.
+const TRACED: u64 = 1;
+const SHORT_WAIT: u64 = 3;
+/// The flag of a trace context that takes the place of [`SHORT_WAIT`].
+const SHORT_WAIT_FLAG: u64 = 1 << 8;
+
 /// The head of a call or a cast.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestHead {
@@ -41,6 +47,8 @@ pub struct RequestHead {
     pub epoch: u64,
     /// Time left until the caller's deadline, sent in microseconds. `None` for a cast.
     pub timeout: Option<Duration>,
+    /// Whether the call is admitted only to a short queue.
+    pub has_short_wait: bool,
     /// The trace within which the message was sent.
     pub trace: Option<TraceParent>,
 }
@@ -70,8 +78,13 @@ impl RequestHead {
         });
         let trace = self.trace.map_or([0; 4], |parent| {
             let [high, low] = [parent.trace >> 64, parent.trace].map(|half| half as u64);
-            [low, high, parent.span, u64::from(parent.flags)]
+            let short_wait = u64::from(self.has_short_wait) * SHORT_WAIT_FLAG;
+            [low, high, parent.span, u64::from(parent.flags) | short_wait]
         });
+        let form = match self.trace {
+            Some(_) => TRACED,
+            None => u64::from(self.has_short_wait) * SHORT_WAIT,
+        };
         let [low, high, span, flags] = trace;
         let bytes = head([
             self.target,
@@ -81,7 +94,7 @@ impl RequestHead {
             timeout_us,
             self.singleton,
             self.epoch,
-            u64::from(self.trace.is_some()),
+            form,
             low,
             high,
             span,
@@ -239,15 +252,16 @@ impl Frame {
             },
             Kind::Request => {
                 let timeout_us = u64_at(body, 32);
-                let (trace, archive_at) = match u64_at(body, 56) {
-                    1 if body.len() < REQUEST_HEAD_BYTES + TRACE_BYTES => {
+                let form = u64_at(body, 56);
+                let (trace, archive_at) = match form {
+                    TRACED if body.len() < REQUEST_HEAD_BYTES + TRACE_BYTES => {
                         return Err(FrameError::TooShort {
                             kind,
                             length: body.len(),
                             length_min: REQUEST_HEAD_BYTES + TRACE_BYTES,
                         });
                     }
-                    1 => {
+                    TRACED => {
                         let [low, high] = [64, 72].map(|at| u128::from(u64_at(body, at)));
                         let parent = TraceParent {
                             trace: high << 64 | low,
@@ -267,6 +281,8 @@ impl Frame {
                     singleton: u64_at(body, 40),
                     epoch: u64_at(body, 48),
                     timeout: (timeout_us > 0).then(|| Duration::from_micros(timeout_us)),
+                    has_short_wait: form == SHORT_WAIT
+                        || (form == TRACED && u64_at(body, 88) & SHORT_WAIT_FLAG != 0),
                     trace,
                 };
                 Self::Request {

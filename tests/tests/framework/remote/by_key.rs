@@ -144,6 +144,7 @@ async fn a_malformed_request_for_a_key_is_refused_and_promises_nothing() {
         singleton: 0,
         epoch: 0,
         timeout: None,
+        has_short_wait: false,
         trace: None,
     };
     assert_eq!(

@@ -138,6 +138,7 @@ async fn a_damaged_probe_is_refused_and_the_session_goes_on() {
             singleton: 0,
             epoch: 0,
             timeout: None,
+            has_short_wait: false,
             trace: None,
         };
         assert_eq!(peer.refusal(head, &[0xff; 64]).await, code);

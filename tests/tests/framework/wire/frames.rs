@@ -16,6 +16,27 @@ use quorate::trace::TraceParent;
 use rkyv::util::AlignedVec;
 use tests::frames::{cast_head, crc32, encode, feed, hex, outcome, reply};
 
+#[test]
+fn a_short_wait_arrives_with_and_without_a_trace() {
+    let parent = TraceParent {
+        trace: 1,
+        span: 2,
+        flags: 0xff,
+    };
+    for (has_short_wait, trace) in [(true, None), (true, Some(parent)), (false, Some(parent))] {
+        let head = RequestHead {
+            request: 1,
+            has_short_wait,
+            trace,
+            ..cast_head(1)
+        };
+        let archive = Bytes::from_static(b"arguments");
+        let (frame, mut incoming) = (Frame::Request { head, archive }, Incoming::new());
+        feed(&mut incoming, &encode(std::slice::from_ref(&frame)));
+        assert_eq!(incoming.poll(), Ok(Some(frame)));
+    }
+}
+
 /// Returns one frame of each kind.
 fn one_frame_of_each_kind() -> Vec<Frame> {
     let head = RequestHead {
@@ -26,6 +47,7 @@ fn one_frame_of_each_kind() -> Vec<Frame> {
         singleton: 8,
         epoch: 5,
         timeout: Some(Duration::from_micros(6)),
+        has_short_wait: false,
         trace: None,
     };
     vec![

@@ -18,6 +18,7 @@ mod document;
 mod events;
 #[cfg(feature = "slow")]
 mod faults;
+mod floods;
 mod load;
 mod missing_keys;
 pub(crate) mod program;

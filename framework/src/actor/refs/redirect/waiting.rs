@@ -10,7 +10,7 @@ use super::{Located, RedirectTarget, Redirector};
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::{CallError, Refusal};
-use crate::admission::RetryBudget;
+use crate::admission::{RetryBudget, SHORT_WAIT, has_short_wait};
 use crate::header::current;
 
 /// The wait of a call for its next location, and the version of that location.
@@ -24,7 +24,7 @@ pub(crate) enum Waiter {
     /// A call from an actor with a lease. It continues work that has begun, so the called actor is
     /// started under any load.
     Begun,
-    /// A call with this deadline, which [admission](crate::admission) may refuse.
+    /// A call that [admission](crate::admission) refuses unless its actor can start by this time.
     New(Instant),
 }
 
@@ -33,6 +33,8 @@ impl Waiter {
     pub(crate) fn of_call(deadline: Instant) -> Self {
         if current::has_lease() {
             Self::Begun
+        } else if has_short_wait() {
+            Self::New(deadline.min(Instant::now() + SHORT_WAIT))
         } else {
             Self::New(deadline)
         }

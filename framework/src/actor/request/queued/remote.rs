@@ -9,6 +9,7 @@ use crate::actor::request::Failure;
 use crate::actor::request::node_link::{
     Encode, MessageHead, NodeLink, ReceivedReply, RemoteActor, RequestId, SendError,
 };
+use crate::admission::has_short_wait;
 use crate::lease::fencing::FencingToken;
 use crate::trace;
 
@@ -34,6 +35,7 @@ impl RemoteCall {
             shape,
             token,
             deadline: Some(deadline.saturating_duration_since(Instant::now())),
+            has_short_wait: has_short_wait(),
             trace: trace::current(),
         };
         let (sender, reply) = remote_reply::channel();

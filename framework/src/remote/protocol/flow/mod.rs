@@ -83,6 +83,7 @@ impl Credit {
             singleton: 0,
             epoch: 0,
             timeout: None,
+            has_short_wait: false,
             trace: None,
         };
         let archive = value.to_le_bytes().to_vec().into();

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::num::NonZero;
-use std::time::SystemTime;
+use std::time::{Instant, SystemTime};
 
 use axum::extract::{FromRequestParts, Path, State};
 use axum::http::HeaderMap;
@@ -110,6 +110,13 @@ impl Wallet {
         sample
     }
 
+    /// Takes 3 ms of the processor.
+    pub(crate) fn audit(&mut self) {
+        let began = Instant::now();
+        while began.elapsed() < Duration::from_millis(3) {}
+        self.0.number += 1;
+    }
+
     /// Counts the elements of a list, slowly.
     pub(crate) async fn weigh(&self, list: serde_json::Value) -> u64 {
         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -164,6 +171,7 @@ pub(crate) fn gateway(version: Version) -> Gateway {
         .post(|it| it.quote)
         .post(|it| it.echo)
         .post(|it| it.weigh)
+        .post_once(|it| it.audit)
         .stream(|it| it.babble)
         .events(|it| it.payments);
     let own_loan = |(user, Path(id)): &(User, Path<String>)| Target::new(&user.0, [&user.0, id]);

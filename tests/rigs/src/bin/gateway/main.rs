@@ -5,6 +5,7 @@
 //! gateway clients FOLDER    runs the clients in that folder and a browser, behind nginx
 //! gateway bounds            sends many large requests, and stops reading streams
 //! gateway cost              compares the processor time with that of routes written by hand
+//! gateway flood             sends three and ten times the requests that a node can answer
 //! gateway node HTTP REGION  runs one node, with the `regions.toml` of the working directory
 //! ```
 
@@ -12,6 +13,7 @@ mod bank;
 mod bounds;
 mod clients;
 mod cost;
+mod flood;
 mod nginx;
 mod node;
 mod versions;
@@ -36,13 +38,14 @@ fn main() -> Outcome {
         ["clients", folder] => with_logs(|dir| clients::run(dir, Path::new(folder)))?,
         ["bounds"] => with_logs(bounds::run)?,
         ["cost"] => with_logs(cost::run)?,
+        ["flood"] => with_logs(flood::run)?,
         ["node", address, region] => {
             let node = bank::serve(address, Version::of_region(region));
             tokio::runtime::Runtime::new()?.block_on(node)?;
         }
         _ => {
             return Err(
-                "usage: gateway document | clients FOLDER | bounds | cost | node HTTP REGION"
+                "usage: gateway document | clients FOLDER | bounds | cost | flood | node HTTP REGION"
                     .into(),
             );
         }

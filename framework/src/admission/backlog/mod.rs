@@ -22,6 +22,8 @@
 
 use std::time::{Duration, Instant};
 
+use super::CallKind;
+
 /// The shortest time over which the pace of a queue, or the share of its misses, is measured.
 const PERIOD: Duration = Duration::from_millis(125);
 /// The fewest departures in a period, so that one long handler does not decide alone.
@@ -33,6 +35,11 @@ const SAMPLE_DIVISOR: usize = 16;
 /// The wait to which an overloaded queue is shortened. That much queued work keeps the server busy
 /// through a short pause of the arrivals.
 const TARGET: Duration = Duration::from_millis(500);
+/// The longest wait to which a call of the kind `ShortWait` is admitted. It is longer than
+/// [`TARGET`], so that such calls do not find a shortened queue too long.
+pub(crate) const SHORT_WAIT: Duration = Duration::from_millis(750);
+/// So few calls show neither a pace nor a flood, however slow their handlers are.
+const FEW_CALLS: usize = 8;
 /// A queue is overloaded when more than one in this many calls is refused or expires.
 const CALLS_A_MISS: u32 = 32;
 /// An overload ends when no period has been overloaded for this long, plus the time of a few
@@ -94,21 +101,23 @@ struct Overload {
 impl Backlog {
     /// Returns whether a call may join the queue, which has `length` entries. `ahead` of them would
     /// leave before the call, and `left` is the time until the call's deadline. In an overload,
-    /// work that `has_begun` may wait longer than a new call, so that a flood of new calls leaves
+    /// work that has begun may wait longer than a new call, so that a flood of new calls leaves
     /// room for it. The limit of an overload ignores `excused` of the entries ahead.
     pub(super) fn admit(
         &mut self,
         now: Instant,
         (length, ahead, excused): (usize, usize, usize),
-        (left, has_begun): (Duration, bool),
+        (left, kind): (Duration, CallKind),
     ) -> bool {
         self.review(now, length, left);
-        let (wait, bonus) = (self.wait(ahead), TARGET * u32::from(has_begun));
+        let wait = self.wait(ahead);
+        let bonus = TARGET * u32::from(kind == CallKind::Begun);
+        let is_short = kind != CallKind::ShortWait || self.is_short(now, ahead);
         let has_room = self.overload.is_none_or(|it| {
             let (counted, limit) = (ahead.saturating_sub(excused), it.halves / 2);
             counted <= limit || self.wait(counted) <= self.wait(limit).max(TARGET) + bonus
         });
-        let is_admitted = ahead == 0 || (has_room && wait + self.pace() <= left);
+        let is_admitted = ahead == 0 || (has_room && is_short && wait + self.pace() <= left);
         self.count(1, u32::from(!is_admitted));
         is_admitted
     }
@@ -158,6 +167,20 @@ impl Backlog {
     /// after it.
     fn pace(&self) -> Duration {
         self.paces[0].min(self.paces[1]).unwrap_or_default()
+    }
+
+    /// Returns whether the wait is at most [`SHORT_WAIT`]. Until two periods have ended, this takes
+    /// the pace so far, because a flood could otherwise queue many seconds of work meanwhile.
+    fn is_short(&self, now: Instant, ahead: usize) -> bool {
+        let pace = match (self.paces, self.period) {
+            ([Some(_), _], _) => self.pace(),
+            ([None, Some(pace)], _) => pace,
+            (_, Some((since, departures))) if departures as usize >= FEW_CALLS => {
+                now.saturating_duration_since(since) / departures
+            }
+            _ => Duration::ZERO,
+        };
+        ahead <= FEW_CALLS || pace * u32::try_from(ahead).unwrap_or(u32::MAX) <= SHORT_WAIT
     }
 
     fn wait(&self, ahead: usize) -> Duration {
@@ -235,196 +258,4 @@ impl Backlog {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::VecDeque;
-
-    use super::*;
-
-    const MS: Duration = Duration::from_millis(1);
-    const SECOND: Duration = Duration::from_secs(1);
-
-    /// A server that takes one call a millisecond, unless a test changes that.
-    struct Server {
-        now: Instant,
-        backlog: Backlog,
-        deadlines: VecDeque<Instant>,
-        /// The calls that it takes in a millisecond.
-        speed: u32,
-    }
-
-    #[derive(Debug, Default, PartialEq)]
-    struct Counts {
-        answered: u32,
-        refused: u32,
-        expired: u32,
-    }
-
-    impl Server {
-        fn new() -> Self {
-            Self {
-                now: Instant::now(),
-                backlog: Backlog::default(),
-                deadlines: VecDeque::new(),
-                speed: 1,
-            }
-        }
-
-        /// Offers calls for some milliseconds, at a percentage of the server's capacity.
-        fn run(&mut self, millis: u32, percent: u32, timeout: Duration) -> Counts {
-            let mut counts = Counts::default();
-            for tick in 0..millis {
-                for _ in tick * percent / 100..(tick + 1) * percent / 100 {
-                    let length = self.deadlines.len();
-                    if self
-                        .backlog
-                        .admit(self.now, (length, length, 0), (timeout, false))
-                    {
-                        self.deadlines.push_back(self.now + timeout);
-                    } else {
-                        counts.refused += 1;
-                    }
-                }
-                self.now += MS;
-                for _ in 0..self.speed {
-                    self.serve(&mut counts);
-                }
-            }
-            counts
-        }
-
-        fn serve(&mut self, counts: &mut Counts) {
-            while self.deadlines.pop_front_if(|it| *it < self.now).is_some() {
-                self.backlog.note_expiry();
-                counts.expired += 1;
-            }
-            if self.deadlines.pop_front().is_some() {
-                self.backlog.note_departures(self.now, 1);
-                counts.answered += 1;
-            }
-            if self.deadlines.is_empty() {
-                self.backlog.note_empty();
-            }
-        }
-    }
-
-    #[test]
-    fn a_burst_that_fits_its_deadlines_is_answered() {
-        for (millis, percent) in [(1, 490_000), (1_000, 580), (4_000, 220)] {
-            let mut server = Server::new();
-            let burst = server.run(millis, percent, 5 * SECOND);
-            let after = server.run(10_000, 20, 5 * SECOND);
-            let missed = [burst.refused, burst.expired, after.refused, after.expired];
-            assert_eq!(missed, [0; 4], "{millis} ms");
-        }
-    }
-
-    #[test]
-    fn a_flood_leaves_the_server_busy_and_the_queue_short() {
-        for percent in [110, 300, 1_000] {
-            let mut server = Server::new();
-            assert_eq!(server.run(70_000, percent, 5 * SECOND).expired, 0);
-            assert_eq!(server.run(10_000, percent, 5 * SECOND).answered, 10_000);
-            assert!(server.deadlines.len() <= 501, "{percent} %");
-        }
-    }
-
-    #[test]
-    fn a_flood_of_patient_calls_is_refused_long_before_their_deadlines() {
-        let mut server = Server::new();
-        assert_eq!(server.run(5_000, 300, 30 * SECOND).refused, 0);
-        assert_eq!(server.run(25_000, 300, 30 * SECOND).answered, 25_000);
-        assert!(server.deadlines.len() <= 501, "{}", server.deadlines.len());
-    }
-
-    #[test]
-    fn a_flood_is_shortened_although_its_server_works_in_spurts() {
-        let mut server = Server::new();
-        for _ in 0..40 {
-            let slow = [(1, 1), (9, 0)].repeat(60);
-            for (millis, speed) in [(400, 4)].into_iter().chain(slow) {
-                server.speed = speed;
-                assert_eq!(server.run(millis, 500, 30 * SECOND).expired, 0);
-            }
-        }
-        assert!(
-            server.deadlines.len() <= 2_001,
-            "{}",
-            server.deadlines.len()
-        );
-    }
-
-    #[test]
-    fn a_flood_that_pauses_is_still_refused_long_before_its_deadlines() {
-        let mut server = Server::new();
-        for _ in 0..3 {
-            server.run(2_000, 300, 30 * SECOND);
-            server.run(1_950, 100, 30 * SECOND);
-        }
-        assert!(server.backlog.is_overloaded());
-    }
-
-    #[test]
-    fn a_flood_is_measured_however_fast_its_queue_grows() {
-        let mut server = Server::new();
-        server.run(1_100, 10_000, 5 * SECOND);
-        assert_eq!(server.run(100, 10_000, 5 * SECOND).refused, 10_000);
-    }
-
-    #[test]
-    fn a_queue_stays_short_after_the_onset_of_a_flood_has_expired() {
-        let mut server = Server::new();
-        server.run(1_500, 4_000, 5 * SECOND);
-        // The callers' nodes now throttle the flood.
-        assert!(server.run(5_000, 200, 5 * SECOND).expired > 0);
-        server.run(2_000, 200, 5 * SECOND);
-        assert!(server.deadlines.len() <= 501, "{}", server.deadlines.len());
-    }
-
-    #[test]
-    fn a_long_queue_that_does_not_grow_is_no_flood() {
-        let mut server = Server::new();
-        let burst = server.run(1_000, 2_000, 30 * SECOND);
-        assert_eq!(
-            burst.refused + server.run(60_000, 100, 30 * SECOND).refused,
-            0
-        );
-    }
-
-    #[test]
-    fn a_light_load_is_admitted_whenever_a_flood_ends() {
-        for millis in (1_000..80_000).step_by(3_700) {
-            let mut server = Server::new();
-            server.run(millis, 300, 30 * SECOND);
-            server.run(200, 20, 30 * SECOND);
-            assert_eq!(server.run(5_000, 20, 30 * SECOND).refused, 0, "{millis} ms");
-        }
-    }
-
-    #[test]
-    fn a_burst_after_an_overload_is_answered() {
-        let mut server = Server::new();
-        server.run(20_000, 300, 5 * SECOND);
-        server.run(2_000, 0, 5 * SECOND);
-        assert_eq!(server.run(1, 400_000, 5 * SECOND).refused, 0);
-    }
-
-    #[test]
-    fn a_stall_refuses_no_call_that_is_answered_in_time() {
-        let mut server = Server::new();
-        server.run(1_000, 150, 5 * SECOND);
-        server.speed = 0;
-        assert_eq!(server.run(2_000, 50, 5 * SECOND).refused, 0);
-        server.speed = 1;
-        assert_eq!(server.run(5_000, 50, 5 * SECOND).refused, 0);
-    }
-
-    #[test]
-    fn a_few_impatient_callers_do_not_shorten_the_queue_of_patient_ones() {
-        let mut server = Server::new();
-        server.run(1_000, 300, 5 * SECOND);
-        for _ in 0..100 {
-            assert_eq!(server.run(99, 100, 5 * SECOND).refused, 0);
-            assert_eq!(server.run(1, 100, 50 * MS).refused, 1);
-        }
-    }
-}
+mod tests;
