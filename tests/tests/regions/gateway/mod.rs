@@ -20,6 +20,7 @@ mod events;
 mod faults;
 mod floods;
 mod load;
+mod metrics;
 mod missing_keys;
 pub(crate) mod program;
 mod requests;
