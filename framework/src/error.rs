@@ -97,7 +97,16 @@ impl<E: std::error::Error + 'static> From<E> for HandlerError {
         let (text, kind) = format_error(&error);
         let status = match (any.downcast_ref(), any.downcast_ref()) {
             _ if kind == TextKind::Panic || quotes_panic(&text) => 500,
-            (Some(CallError::UnsavedTurn { .. } | CallError::AnyMember), _) => 500,
+            (
+                Some(
+                    CallError::UnsavedTurn { .. }
+                    | CallError::AnyMember
+                    | CallError::SelfCall
+                    | CallError::NoStore
+                    | CallError::ReplyTooLong { .. },
+                ),
+                _,
+            ) => 500,
             (Some(CallError::KeyTooLong), _) => 400,
             (Some(CallError::NotFound), _) => 404,
             (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,

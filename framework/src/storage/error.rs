@@ -31,20 +31,27 @@ pub enum SaveError {
     /// gets this error.
     #[error("only a part of the call has taken effect: {}", PrivateText(.0))]
     Incomplete(#[message(private)] String),
+    /// The actor takes no such change at the moment, because its outbox is full or a restore is
+    /// replacing it. Nothing was saved, and a later attempt may succeed.
+    #[error("nothing was saved: {}", PrivateText(.0))]
+    Blocked(#[message(private)] String),
 }
 
 impl SaveError {
     /// Returns false only if it is certain that no later instance starts from this state.
     pub fn may_have_been_saved(&self) -> bool {
         // A store with several copies may be full in only some of them.
-        !matches!(self, Self::TooLarge(_) | Self::Refused(_))
+        !matches!(
+            self,
+            Self::TooLarge(_) | Self::Refused(_) | Self::Blocked(_)
+        )
     }
 
     /// Returns whether a repetition would fail in the same way, so that it is pointless.
     pub fn is_final(&self) -> bool {
         match self {
             Self::TooLarge(_) | Self::Refused(_) | Self::Incomplete(_) => true,
-            Self::InDoubt | Self::Full | Self::Failed(_) => false,
+            Self::InDoubt | Self::Full | Self::Failed(_) | Self::Blocked(_) => false,
         }
     }
 
@@ -52,7 +59,9 @@ impl SaveError {
     #[doc(hidden)]
     pub fn into_reason(self) -> String {
         match self {
-            Self::Failed(why) | Self::Refused(why) | Self::Incomplete(why) => why,
+            Self::Failed(why) | Self::Refused(why) | Self::Incomplete(why) | Self::Blocked(why) => {
+                why
+            }
             other => other.to_string(),
         }
     }
@@ -61,6 +70,7 @@ impl SaveError {
     pub(crate) fn after_lasting_part(self) -> Self {
         match self {
             Self::Refused(why) => Self::Incomplete(why),
+            Self::Blocked(why) => Self::Failed(why),
             Self::TooLarge(bytes_max) => {
                 Self::Incomplete(format!("a later change is larger than {bytes_max} bytes"))
             }

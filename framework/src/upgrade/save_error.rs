@@ -1,10 +1,10 @@
-//! The types that had a `SaveError` up to 0.1.4, when it lacked its last two variants. Their
+//! The types that had a `SaveError` up to 0.1.4, when it lacked its last three variants. Their
 //! archives are valid for the present types, but have other shapes, and the oldest have no schema.
 
 use crate::message::schema::Layout;
 
 const PRESENT: &str = "enum{InDoubt{},TooLarge{0:u64},Full{},Failed{0:string},Refused{0:string},\
-    Incomplete{0:string}}";
+    Incomplete{0:string},Blocked{0:string}}";
 const EARLIER: &str = "enum{InDoubt{},TooLarge{0:u64},Full{},Failed{0:string}}";
 
 /// Returns the text that a schema or a signature had in 0.1.4, if it has a `SaveError`.

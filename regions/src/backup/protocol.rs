@@ -414,7 +414,7 @@ impl From<SaveError> for BackupError {
     fn from(error: SaveError) -> Self {
         match error {
             SaveError::InDoubt => Self::Transient("its store does not answer".to_owned()),
-            SaveError::Failed(why) => Self::Transient(why),
+            SaveError::Failed(why) | SaveError::Blocked(why) => Self::Transient(why),
             error => Self::Refused(error.to_string()),
         }
     }

@@ -22,7 +22,7 @@ const REJECTION_BYTES_MAX: usize = 4 << 10;
 /// The failures of one route in each 10 s that are all logged.
 const LOGGED_IN_FULL: u64 = 8;
 
-/// Whether the request has taken effect. With an idempotency key, `Yes` says that this answer is final.
+/// Whether the actor has handled the request. With an idempotency key, `Yes` says that this answer is final.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Handled {
@@ -143,9 +143,13 @@ impl HttpProblem {
 
     /// Describes a turn with a change that can never be saved.
     fn not_saved(handled: Handled, why: String) -> Self {
-        let mut problem = Self::private(500, "not_saved", handled, why);
-        problem.0.may_have_data = true;
-        problem
+        Self::private(500, "not_saved", handled, why).with_data()
+    }
+
+    /// Notes that the method has run, although the request may count as not handled.
+    fn with_data(mut self) -> Self {
+        self.0.may_have_data = true;
+        self
     }
 
     /// Describes an error that a method or a function has returned. Only 4xx and 503 keep their
@@ -277,6 +281,9 @@ impl From<CallError> for HttpProblem {
             }
             CallError::NotSaved(SaveError::Refused(_)) => Self::not_saved(No, text),
             CallError::NotSaved(SaveError::Incomplete(_)) => Self::not_saved(Yes, text),
+            CallError::NotSaved(SaveError::Blocked(_)) => {
+                Self::private(503, "unavailable", No, text).with_data()
+            }
             CallError::Busy | CallError::Full => Self::new(503, "unavailable", No, text),
             _ if !error.may_have_been_handled() => Self::private(503, "unavailable", No, text),
             CallError::Exited(ExitReason::Panic { .. } | ExitReason::Error(_)) => {

@@ -51,7 +51,7 @@ pub(super) struct Gate<S, E> {
     leaving: usize,
     /// Whether the running turn has done something that an undo does not take back.
     has_lasting_part: bool,
-    /// The value of `joined` at the end of the last such turn.
+    /// The value of `joined` at the end of the last such turn, or at the last output of a task.
     lasting_until: u64,
     health: Health,
 }
@@ -229,12 +229,22 @@ impl<S, E> Gate<S, E> {
             Health::Sound => {}
             Health::Closed(_) if kind == HeldKind::ReturnedError => {}
             Health::Closed(error) | Health::Broken(error) => {
-                return Err((vec![output], error.clone()));
+                let error = match error.clone() {
+                    // The reply of a task belongs to an earlier turn, which was not undone.
+                    CallError::NotSaved(error) if !is_own || self.has_lasting_part => {
+                        CallError::NotSaved(error.after_lasting_part())
+                    }
+                    error => error,
+                };
+                return Err((vec![output], error));
             }
         }
         match &mut self.collected {
             Some(collected) if is_own => collected.outputs.push((output, kind)),
-            _ => self.held.push_back((self.joined, output)),
+            _ => {
+                self.lasting_until = self.joined;
+                self.held.push_back((self.joined, output));
+            }
         }
         Ok(())
     }

@@ -303,7 +303,7 @@ fn awaited(chain: &[WaitStep]) -> String {
 }
 
 fn repeat_advice(error: &SaveError) -> &'static str {
-    if error.is_final() {
+    if error.is_final() || !error.may_have_been_saved() {
         return "";
     }
     "; only a request with a key is safe to repeat"

@@ -139,7 +139,7 @@ impl Durable {
             && !ActorMutation::SavesCallsUnderHold.is_planted()
         {
             let why = "a restore is replacing this actor; repeat the call when it has ended";
-            return Err(SaveError::Failed(why.to_owned()));
+            return Err(SaveError::Blocked(why.to_owned()));
         }
         Ok(())
     }

@@ -18,6 +18,7 @@ use crate::header::panics;
 use crate::metrics;
 use crate::mutations::ActorMutation;
 use crate::runtime::memory::pooled_future::PooledFuture;
+use crate::storage::SaveError;
 
 /// The cause of a turn.
 enum Cause {
@@ -269,7 +270,7 @@ async fn run_hook(actor: &mut dyn AnyActor, hook: Hook) {
     let mut refusal = settle(actor);
     if actor.cx().durable().is_some() {
         let failure = actor.cx().write_turn().await.err();
-        refusal = refusal.or(failure.filter(|it| !it.may_have_been_saved()));
+        refusal = refusal.or(failure.filter(SaveError::is_final));
     }
     // Stop the actor: a hook has no caller to report the error to, and its next run would most
     // likely fail in the same way.

@@ -340,10 +340,13 @@ pub(in crate::durable) async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDe
     match finish(&mut actor.cx(), &call, id).await {
         Ok(()) if call.is_durable() => call.release(actor, Some(AttemptAnswer::AlreadyHandled)),
         Ok(()) => call.release(actor, None),
-        // An `AttemptAnswer` has neither of the last two variants of `SaveError` (W44).
-        Err(CallError::NotSaved(error))
-            if !matches!(error, SaveError::Refused(_) | SaveError::Incomplete(_)) =>
-        {
+        // An `AttemptAnswer` has only these variants of `SaveError` (W44).
+        Err(CallError::NotSaved(
+            error @ (SaveError::InDoubt
+            | SaveError::TooLarge(_)
+            | SaveError::Full
+            | SaveError::Failed(_)),
+        )) => {
             call.release(actor, Some(AttemptAnswer::NotSaved(error)));
         }
         Err(error) => call.route.lock().caller.fail(Failure::Lost(error)),
@@ -399,7 +402,8 @@ async fn finish(cx: &mut AnyContext<'_>, call: &OnceDelivery, id: u64) -> Result
         TurnAnswer::Reply => Ok(()),
     };
     if verdict.write == Some(LastWrite::Receipt) {
-        cx.write_turn().await.map_err(CallError::NotSaved)?;
+        let written = cx.write_turn().await;
+        written.map_err(|error| CallError::NotSaved(outputs::for_callers(error)))?;
     }
     if !verdict.repeats {
         cx.system().repetitions().end(id);

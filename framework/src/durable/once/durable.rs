@@ -16,7 +16,7 @@ use crate::lease::Lease;
 use crate::message::shape;
 use crate::runtime::erased::BoxFuture;
 use crate::storage::{
-    BatchFailure, BatchFault, BatchResult, DurableAttempt, DurableReceiver, Released, SaveError,
+    BatchFailure, BatchFault, BatchResult, DurableAttempt, DurableReceiver, Released,
 };
 
 /// The message id of every attempt of a durable message. It cannot clash with a method's id,
@@ -112,9 +112,7 @@ pub(super) fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
     let error = failure.into_error(actor, "a durable message");
     let lacks_room = error == CallError::TooManyKeys;
     let why = match error {
-        CallError::NotSaved(
-            SaveError::Failed(why) | SaveError::Refused(why) | SaveError::Incomplete(why),
-        ) => why,
+        CallError::NotSaved(error) => error.into_reason(),
         CallError::NotFound => {
             "its receiver does not exist; drop the message, unless it is meant for the next actor of that key"
                 .to_owned()

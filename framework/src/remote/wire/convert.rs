@@ -18,6 +18,7 @@ const BUSY: u64 = 1;
 /// The values of [`refusal::NOT_SAVED`] for the variants of `SaveError` with these names.
 const REFUSED: u64 = 1;
 const INCOMPLETE: u64 = 2;
+const BLOCKED: u64 = 3;
 
 /// Returns the refusal of a call, or of a cast when `request` is 0.
 pub(crate) fn refused(request: u64, target: u64, id: u64, failure: &Failure) -> Refused {
@@ -72,6 +73,7 @@ pub(crate) fn failure(refused: &Refused) -> Failure {
         refusal::NOT_SAVED => not_saved(match (refused.value, refused.outcome.detail.clone()) {
             (REFUSED, why) => SaveError::Refused(why),
             (INCOMPLETE, why) => SaveError::Incomplete(why),
+            (BLOCKED, why) => SaveError::Blocked(why),
             (_, why) if why.is_empty() => SaveError::InDoubt,
             (_, why) => SaveError::Failed(why),
         }),
@@ -187,6 +189,7 @@ fn error_code(error: &CallError) -> (u32, u64, String) {
             SaveError::Failed(why) => (refusal::NOT_SAVED, 0, why.clone()),
             SaveError::Refused(why) => (refusal::NOT_SAVED, REFUSED, why.clone()),
             SaveError::Incomplete(why) => (refusal::NOT_SAVED, INCOMPLETE, why.clone()),
+            SaveError::Blocked(why) => (refusal::NOT_SAVED, BLOCKED, why.clone()),
             SaveError::Full => (refusal::STORE_FULL, 0, String::new()),
             SaveError::TooLarge(bytes_max) => (refusal::STATE_TOO_LARGE, *bytes_max, String::new()),
         },
@@ -230,6 +233,7 @@ mod tests {
             Failure::Lost(CallError::NotSaved(SaveError::Incomplete(
                 "too long".into(),
             ))),
+            Failure::Lost(CallError::NotSaved(SaveError::Blocked("no room".into()))),
             Failure::Lost(CallError::LeaseExpired),
             Failure::Lost(CallError::Unencodable("no disk".into())),
             Failure::Lost(CallError::ReplyTooLong {

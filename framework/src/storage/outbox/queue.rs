@@ -101,7 +101,7 @@ impl Outbox {
             // The cause may quote the receiver's own "too many unsent messages" error. It is cut
             // off there, or the text would grow with each attempt.
             let cause = cause.split_inclusive(FULL).next().unwrap_or(cause);
-            return Err(SaveError::Failed(format!("{FULL}: {cause}")));
+            return Err(SaveError::Blocked(format!("{FULL}: {cause}")));
         }
         let unsent = self.counted(unsent);
         self.unconfirmed

@@ -337,12 +337,12 @@ async fn a_key_keeps_its_stored_form() {
     stored[43..51].fill(0xff);
     stored[105..113].fill(0xff);
     let state = "012a896d2e9734fcc518000000ff5173630300000075363400000000000500000000000000";
-    let request = "010239000000ffffffffffffffffa7945793987a12ce01000000616f11d2a6bd42f22018000000\
+    let request = "010239000000ffffffffffffffffa7945793987a12ce0100000061926f6bb1d48f4ada18000000\
         000000000000000005000000000000000000000000000000";
-    let signature = "049a000000ffffffffffffffff6f11d2a6bd42f220030000007061797f000000";
+    let signature = "04ac000000ffffffffffffffff926f6bb1d48f4ada0300000070617991000000";
     let text =
         b"arguments{cents:u64} result<u64,enum{InDoubt{},TooLarge{0:u64},Full{},Failed{0:string},\
-        Refused{0:string},Incomplete{0:string}}>";
+        Refused{0:string},Incomplete{0:string},Blocked{0:string}}>";
     let expected = [state, request, signature, &tests::frames::hex(text)].concat();
     assert_eq!(tests::frames::hex(&stored), expected);
 }

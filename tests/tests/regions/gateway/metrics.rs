@@ -18,7 +18,7 @@ fn a_route_counts_its_statuses_under_the_path_that_the_program_has_listed() {
             ann.get(&format!("/loans/{id}/status")).await;
         }
         let text = recorder.handle().render();
-        let route = r#"route="/loans/{id}/status",method="GET""#;
+        let route = r#"route="/loans/{id}/status",method="get""#;
         for line in [
             format!(r#"quorate_gateway_requests_total{{{route},status="200"}} 1"#),
             format!(r#"quorate_gateway_requests_total{{{route},status="404"}} 2"#),

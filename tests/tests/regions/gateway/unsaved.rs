@@ -1,6 +1,6 @@
 //! A turn that can never be saved gets a final answer, which says whether a part of it stays.
 
-use quorate::durable::Table;
+use quorate::durable::{REMINDERS_MAX, Table};
 use quorate_regions::gateway::{Gateway, Routes};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
@@ -25,6 +25,8 @@ pub enum Mistake {
     MessageSize,
     TableKey,
     StateSize,
+    /// This is noticed only when the turn is written.
+    ReminderCount,
 }
 
 /// The part of a method before its mistake.
@@ -68,12 +70,29 @@ impl Desk {
             }
             Mistake::MessageSize => cx.send(other.add(long(70_000))).stage(),
             Mistake::TableKey => cx.put(NOTES, &long(600), &1).stage(),
+            Mistake::ReminderCount => {
+                for name in (0..=REMINDERS_MAX).map(|it| it.to_string()) {
+                    (cx.remind(&name, |me| me.length(), Duration::from_hours(1))).stage();
+                }
+            }
             Mistake::StateSize => self.text = long(9 << 20),
         }
     }
 
     pub async fn note(&mut self, key: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.put(NOTES, &key, &1).await
+    }
+
+    /// Sends more than the outbox takes, to a receiver that never handles it.
+    pub fn spam(&mut self, cx: &mut Context<Self>) {
+        let (receiver, text) = (cx.keyed(DESKS).get("other"), "x".repeat(60_000));
+        for _ in 0..4 {
+            cx.send(receiver.reject(text.clone())).stage();
+        }
+    }
+
+    pub fn reject(&self, text: String) -> Result<(), String> {
+        Err(format!("{} bytes beside {}", text.len(), self.text.len()))
     }
 
     pub fn add(&mut self, text: String) {
@@ -99,7 +118,10 @@ async fn start() -> TestCluster {
 
 fn browser(node: &TestNode, user: &'static str) -> Browser {
     let desk = Routes::keyed(DESKS, "/desk", own_wallet);
-    let desk = desk.post_once(|it| it.err).allow_missing_key();
+    let desk = desk
+        .post(|it| it.spam)
+        .post_once(|it| it.err)
+        .allow_missing_key();
     let gateway = Gateway::new().routes(desk.post_once(|it| it.note).allow_missing_key());
     let router = gateway.router(&node.cluster()).unwrap();
     Browser { router, user }
@@ -115,14 +137,20 @@ async fn answer(user: &Browser, before: Before, mistake: Mistake) -> String {
 
 #[test]
 fn a_refused_turn_is_final_and_not_handled_for_each_kind_of_caller() {
-    use Mistake::{MessageSize, ReceiverKey, ReminderName, StateSize, TableKey};
+    use Mistake::{MessageSize, ReceiverKey, ReminderCount, ReminderName, StateSize, TableKey};
 
     simulate(async || {
         let cluster = start().await;
         let node = cluster.node("west", 0);
         for name in USERS {
             let (user, desk) = (browser(node, name), node.keyed(DESKS).get(name));
-            for mistake in [ReminderName, ReceiverKey, MessageSize, TableKey] {
+            for mistake in [
+                ReminderName,
+                ReminderCount,
+                ReceiverKey,
+                MessageSize,
+                TableKey,
+            ] {
                 let answer = answer(&user, Before::Read, mistake).await;
                 assert_eq!(answer, "500 not_saved no", "{mistake:?}");
             }
@@ -154,6 +182,17 @@ fn a_refused_turn_is_final_and_not_handled_for_each_kind_of_caller() {
 }
 
 #[test]
+fn a_full_outbox_is_no_doubt() {
+    simulate(async || {
+        let cluster = start().await;
+        let ann = browser(cluster.node("west", 0), "ann");
+        let refusal = async || Some(ann.post("/desk/spam", "", "").await).filter(|it| it.0 != 200);
+        let refusal = until("a full outbox", refusal).await;
+        assert_eq!(problem(refusal), "503 unavailable no");
+    });
+}
+
+#[test]
 fn a_caller_is_never_told_that_nothing_has_happened_if_a_part_of_its_call_stays() {
     simulate(async || {
         let cluster = start().await;
@@ -161,13 +200,17 @@ fn a_caller_is_never_told_that_nothing_has_happened_if_a_part_of_its_call_stays(
         for name in USERS {
             let (user, desk) = (browser(node, name), node.keyed(DESKS).get(name));
             for before in [Before::Checkpoint, Before::OnceCall] {
-                for mistake in [Mistake::TableKey, Mistake::StateSize] {
+                for mistake in [
+                    Mistake::TableKey,
+                    Mistake::StateSize,
+                    Mistake::ReminderCount,
+                ] {
                     let answer = answer(&user, before, mistake).await;
                     assert_eq!(answer, "500 not_saved yes", "{before:?} {mistake:?}");
                 }
             }
             let refused = async {
-                let has_saved = async || (desk.length().await == Ok(5)).then_some(());
+                let has_saved = async || (desk.length().await == Ok(7)).then_some(());
                 until("the turn of the earlier caller", has_saved).await;
                 desk.err(Before::EarlierCaller, Mistake::TableKey).await
             };
