@@ -38,8 +38,10 @@ const TARGET: Duration = Duration::from_millis(500);
 /// The longest wait to which a call of the kind `ShortWait` is admitted. It is longer than
 /// [`TARGET`], so that such calls do not find a shortened queue too long.
 pub(crate) const SHORT_WAIT: Duration = Duration::from_millis(750);
-/// So few calls show neither a pace nor a flood, however slow their handlers are.
-const FEW_CALLS: usize = 8;
+/// So few queued calls are no flood, however slow their handlers are.
+const FEW_CALLS: usize = 32;
+/// The departures from which on a period that has not ended gives a first pace.
+const EARLY_DEPARTURES: u32 = 8;
 /// A queue is overloaded when more than one in this many calls is refused or expires.
 const CALLS_A_MISS: u32 = 32;
 /// An overload ends when no period has been overloaded for this long, plus the time of a few
@@ -175,7 +177,7 @@ impl Backlog {
         let pace = match (self.paces, self.period) {
             ([Some(_), _], _) => self.pace(),
             ([None, Some(pace)], _) => pace,
-            (_, Some((since, departures))) if departures as usize >= FEW_CALLS => {
+            (_, Some((since, departures))) if departures >= EARLY_DEPARTURES => {
                 now.saturating_duration_since(since) / departures
             }
             _ => Duration::ZERO,

@@ -118,11 +118,11 @@ fn a_flood_of_calls_with_a_short_wait_never_has_a_long_queue() {
 fn a_few_callers_of_a_slow_handler_are_admitted_despite_their_short_wait() {
     let (mut backlog, mut now) = (Backlog::default(), Instant::now());
     for _ in 0..50 {
-        assert!(backlog.admit(now, (5, 5, 0), (20 * SECOND, CallKind::ShortWait)));
+        assert!(backlog.admit(now, (32, 32, 0), (60 * SECOND, CallKind::ShortWait)));
         now += SECOND;
         backlog.note_departures(now, 1);
     }
-    assert!(!backlog.admit(now, (9, 9, 0), (20 * SECOND, CallKind::ShortWait)));
+    assert!(!backlog.admit(now, (33, 33, 0), (60 * SECOND, CallKind::ShortWait)));
 }
 
 #[test]

@@ -25,8 +25,10 @@ use super::key_redirector::KeyRedirector;
 /// The pause after a request to a shard that had no result.
 const OPEN_RETRY: Duration = Duration::from_millis(50);
 /// The shortest timeout of a request to the shard. So the ref learns its actor's location even if
-/// all of its calls have very short deadlines.
-const OPEN_TIMEOUT_MIN: Duration = Duration::from_secs(1);
+/// all of its calls have very short deadlines. A longer time would outlast a short wait (A10).
+const OPEN_TIMEOUT_MIN: Duration = Duration::from_millis(750);
+/// The time after which work that has begun asks again, with a request that is never refused.
+const BEGUN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The longest timeout of a request to the shard. Calls with later deadlines ask again.
 const OPEN_TIMEOUT_MAX: Duration = Duration::from_mins(1);
 
@@ -90,7 +92,7 @@ impl Demand {
 
     fn timeout(self) -> Duration {
         let left = match self.deadline {
-            _ if self.has_begun() => Duration::ZERO,
+            _ if self.has_begun() => BEGUN_TIMEOUT,
             Some(deadline) if !self.insists => deadline - Instant::now(),
             _ => OPEN_TIMEOUT,
         };
