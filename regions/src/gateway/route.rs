@@ -4,8 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::RequestExt as _;
 use axum::body::Bytes;
-use axum::extract::{FromRequest as _, Query, Request};
+use axum::extract::{FromRequest as _, Query, RawPathParams, Request};
 use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
 use percent_encoding::percent_decode_str;
@@ -88,10 +89,13 @@ impl Route {
         response
     }
 
-    async fn handle(self: &Arc<Self>, user: RouteUser, request: Request) -> RouteAnswer {
+    async fn handle(self: &Arc<Self>, user: RouteUser, mut request: Request) -> RouteAnswer {
         let sent_key = self.sent_key(request.headers())?;
         let idempotency_key = sent_key.map(|it| user.target.idempotency_key(&it));
-        let uncompared = self.uncompared(request.uri().path());
+        let uncompared = match idempotency_key {
+            Some(_) => self.uncompared(&mut request).await,
+            None => SuppliedArguments::default(),
+        };
         let (json, after) = if self.operation.kind.is_get() {
             self.read_query(&request)?
         } else {
@@ -128,14 +132,15 @@ impl Route {
     }
 
     /// Returns the arguments of `set`. Their values may come from the parameters of the path, and a
-    /// request with other parameters is no repetition. So the actor compares the path instead.
-    fn uncompared(&self, path: &str) -> SuppliedArguments {
+    /// request with other parameters is no repetition. So the actor compares those instead.
+    async fn uncompared(&self, request: &mut Request) -> SuppliedArguments {
         let indexes = self.operation.supplied_indexes();
         if indexes.is_empty() || !self.format.may_skip_supplied() {
             return SuppliedArguments::default();
         }
-        // The last part is left out, because a renamed method has two names.
-        let origin = path.rsplit_once('/').map_or(path, |it| it.0).to_owned();
+        let parameters = request.extract_parts::<RawPathParams>().await;
+        let values: Vec<_> = parameters.iter().flatten().map(|it| it.1).collect();
+        let origin = values.join("\0");
         SuppliedArguments { indexes, origin }
     }
 

@@ -44,8 +44,9 @@ impl Layout {
         Ok(json.text)
     }
 
-    /// Returns the JSON of each field of a record on a line, except for the fields with the
-    /// `omitted` indexes. The text has no names of these fields, because arguments may be renamed.
+    /// Returns a line for each field of a record, with its index and its JSON. It has no name,
+    /// because arguments may be renamed. Fields with the `omitted` indexes have no line, and neither
+    /// have those that are `null`, which another version of the type may lack.
     pub(crate) fn json_without(&self, archive: &[u8], omitted: &[u32]) -> Result<String, Mismatch> {
         let Structure::Record(fields) = &self.structure else {
             return Err(Mismatch::new("has no fields"));
@@ -53,16 +54,15 @@ impl Layout {
         if self.has_opaque_part() {
             return Err(Mismatch::new("is opaque"));
         }
-        let input = Input(archive);
-        let (root, mut json) = (
-            input.root(self.size)?,
-            Json::new(input, JsonStyle::default(), 0),
-        );
-        for (_, field) in (0..).zip(fields).filter(|it| !omitted.contains(&it.0)) {
-            json.value(&field.layout, root + field.offset)?;
-            json.text.push('\n');
+        let (input, mut lines) = (Input(archive), String::new());
+        let root = input.root(self.size)?;
+        for (index, field) in (0..).zip(fields).filter(|it| !omitted.contains(&it.0)) {
+            let json = field.layout.json_at(input, root + field.offset)?;
+            if json != "null" {
+                lines.extend([&index.to_string(), " ", &json, "\n"]);
+            }
         }
-        Ok(json.text)
+        Ok(lines)
     }
 
     /// Returns the JSON of a part of an archive.

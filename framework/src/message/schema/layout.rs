@@ -92,6 +92,16 @@ pub(super) struct LaidVariant {
 }
 
 impl Layout {
+    /// Returns this record with the mark `#[ignorable]` at the fields with these indexes.
+    pub(crate) fn with_ignorable(mut self, indexes: &[u32]) -> Self {
+        if let Structure::Record(fields) = &mut self.structure {
+            for (index, field) in (0..).zip(fields) {
+                field.is_ignorable |= indexes.contains(&index);
+            }
+        }
+        self
+    }
+
     /// Computes the layout of a type of this program, with the marks of its private fields.
     pub fn of(schema: &Schema) -> Self {
         let all = |schemas: &[&Schema]| schemas.iter().map(|it| Self::of(it)).collect();

@@ -33,7 +33,7 @@ pub(crate) struct ReceivedCall {
 pub struct SuppliedArguments {
     /// The indexes of those arguments.
     pub indexes: Vec<u32>,
-    /// The text that is compared in their place, such as the path of the request.
+    /// The text that is compared in their place, such as the parameters of the request's path.
     pub origin: String,
 }
 
@@ -71,7 +71,10 @@ impl ReceivedCall {
     /// Returns the digest that the caller would have sent if it had the types of this program.
     pub(crate) fn own_digest(&self) -> u64 {
         let conversion = self.conversion.as_ref().map(|it| &it.arguments);
-        (self.partial_digest(conversion, &self.method.arguments.layout))
+        let partial = || self.partial_digest(conversion, &self.method.arguments.layout);
+        (!self.supplied.indexes.is_empty())
+            .then(partial)
+            .flatten()
             .or_else(|| self.digest_after(conversion?))
             .unwrap_or(self.digest)
     }
@@ -96,9 +99,10 @@ impl ReceivedCall {
             .chain([own.clone(), caller.clone()])
             .chain(earlier_text(&self.method.text()).and_then(|it| Signature::parse(&it).ok()));
         let mut known = known.filter(fits_reply);
+        // A deploy may have added or removed supplied arguments, so either digest may match.
+        let sent = (caller.arguments.clone()).with_ignorable(&self.supplied.indexes);
         let is_repeated = |first_types: &Signature| {
-            let conversion = Conversion::between(&caller.arguments, &first_types.arguments);
-            // The first call may have had no supplied arguments, as one from a program in Rust.
+            let conversion = Conversion::between(&sent, &first_types.arguments);
             conversion.is_ok_and(|it| {
                 self.digest_after(&it) == Some(first.digest)
                     || self.partial_digest(Some(&it), &first_types.arguments) == Some(first.digest)
@@ -135,13 +139,10 @@ impl ReceivedCall {
         Some(digest(self.method.name, arguments.as_bytes()))
     }
 
-    /// Returns the digest without the supplied arguments, if there are any. The conversion leads to
-    /// the types of `layout`.
+    /// Returns the digest without the supplied arguments. The conversion leads to the types of
+    /// `layout`.
     fn partial_digest(&self, conversion: Option<&Conversion>, layout: &Layout) -> Option<u64> {
         let SuppliedArguments { indexes, origin } = &self.supplied;
-        if indexes.is_empty() {
-            return None;
-        }
         let arguments = match conversion.filter(|it| !it.is_identity()) {
             Some(conversion) => conversion.apply_in(Form::Saved, &self.arguments).ok()?,
             None => self.arguments.clone(),

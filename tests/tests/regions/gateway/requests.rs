@@ -42,7 +42,7 @@ fn a_repeated_payment_counts_once_and_no_user_reads_the_reply_of_another() {
             .once(saved)
             .supplied(SuppliedArguments {
                 indexes: vec![0],
-                origin: "/treasury".to_owned(),
+                origin: String::new(),
             });
         assert!(repeated.await.is_ok());
         assert_eq!(bob.get("/reserve?for=extractors").await, (200, json!(15)));

@@ -3,6 +3,9 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::extract::Path;
+use quorate::durable::MemoryStore;
+use quorate::host::SuppliedArguments;
+use quorate::{CallError, System};
 use quorate_regions::gateway::{Gateway, Routes, Target};
 use quorate_regions::testing::TestNode;
 use serde_json::json;
@@ -48,6 +51,10 @@ fn a_repetition_gets_the_first_reply_unless_the_client_has_changed_its_request()
             for json in [r#"{"cents":5}"#, r#"{"cents":5}"#, r#"{ "cents": "5" }"#] {
                 assert_eq!(user.post("/shops/tea/pay", "k", json).await, first);
             }
+            assert_eq!(
+                user.post("/shops/t%65a/pay", "k", r#"{"cents":5}"#).await,
+                first
+            );
             for (shop, cents) in [("tea", 6), ("coal", 5)] {
                 let (path, json) = (format!("/shops/{shop}/pay"), json!({ "cents": cents }));
                 let other = user.post(&path, "k", &json.to_string()).await;
@@ -66,6 +73,60 @@ fn a_key_that_was_saved_with_all_its_arguments_is_still_recognised() {
         assert!(treasury.pay("ann", 5).once(saved).await.is_ok());
         let repeated = ann.post("/treasury/pay", "k\"1", r#"{"cents":5}"#).await;
         assert_eq!(repeated, (200, json!({"total": 5, "payer": "ann"})));
+    });
+}
+
+mod before {
+    use quorate_regions::prelude::*;
+
+    #[actor]
+    pub(super) struct Till(#[autosaved] u64);
+
+    #[actor(name = "tests::Till")]
+    impl Till {
+        pub(super) fn pay(&mut self, cents: u64) -> u64 {
+            self.0 += cents;
+            self.0
+        }
+    }
+}
+
+mod after {
+    use quorate_regions::prelude::*;
+
+    #[actor]
+    pub(super) struct Till(#[autosaved] u64);
+
+    #[actor(name = "tests::Till")]
+    impl Till {
+        pub(super) fn pay(&mut self, cents: u64, visit: Option<u64>) -> u64 {
+            self.0 += cents + visit.map_or(0, |_| 100);
+            self.0
+        }
+    }
+}
+
+#[test]
+fn a_repetition_is_recognised_after_a_deploy_has_added_or_removed_a_supplied_argument() {
+    simulate(async || {
+        let (system, store) = (System::new("shop"), MemoryStore::default());
+        let visit = || SuppliedArguments {
+            indexes: vec![1],
+            origin: String::new(),
+        };
+        let till = system.spawn(before::Till::spec().store(store.clone()));
+        let till = till.await.unwrap();
+        assert_eq!(till.pay(5).once("old").await, Ok(5));
+
+        let till = system.spawn(after::Till::spec().store(store.clone()));
+        let till = till.await.unwrap();
+        let pay = |cents, key: &str| till.pay(cents, Some(1)).once(key).supplied(visit());
+        assert_eq!(pay(5, "old").await, Ok(5));
+        assert_eq!(pay(6, "old").await, Err(CallError::KeyReused));
+        assert_eq!(pay(5, "new").await, Ok(110));
+
+        let till = system.spawn(before::Till::spec().store(store));
+        assert_eq!(till.await.unwrap().pay(5).once("new").await, Ok(110));
     });
 }
 
