@@ -2,22 +2,20 @@
 
 use std::path::Path;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use rigs::Outcome;
 use rustix::process::Signal;
 
 use crate::node::{Connection, Node};
+use crate::until;
 
 const USER: &str = "Authorization: Bearer ann\r\n";
 const LARGE_REQUESTS: usize = 100;
 const MEMORY_MAX_KIB: u64 = 512 << 10;
-/// The time after which the gateway drops a client that does not read.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The time in which a stream fills the buffers of the sockets.
-const FILLING: Duration = Duration::from_secs(10);
-/// Far more than the buffers of two sockets take.
-const BUFFERED_BYTES_MAX: u64 = 100 << 20;
+/// The state of an open connection in `/proc/net/tcp`, and the timer of one whose peer has no room.
+const ESTABLISHED: &str = "01";
+const WINDOW_PROBE: &str = "04:";
 
 pub(crate) fn run(dir: &Path) -> Outcome {
     let mut nodes = Node::start_all(dir, &["east"])?;
@@ -25,12 +23,13 @@ pub(crate) fn run(dir: &Path) -> Outcome {
     send_large_requests(node)?;
 
     let dropped = stop_reading(node)?;
-    thread::sleep(WRITE_TIMEOUT);
-    let _in_the_way = stop_reading(node)?;
-    thread::sleep(FILLING);
-    if !dropped.ends_within(BUFFERED_BYTES_MAX)? {
-        return Err("a client that has stopped reading was not dropped".into());
-    }
+    until("the drop of a client that has stopped reading", || {
+        far_end(&dropped).is_none_or(|(state, _)| state != ESTABLISHED)
+    })?;
+    let in_the_way = stop_reading(node)?;
+    until("the buffers of a stream to fill", || {
+        far_end(&in_the_way).is_some_and(|(_, timer)| timer.starts_with(WINDOW_PROBE))
+    })?;
     let began = Instant::now();
     node.end(Signal::TERM)?;
     println!(
@@ -71,6 +70,20 @@ fn send_large_requests(node: &Node) -> Outcome {
         return Err("the large requests were not all answered or refused within the bound".into());
     }
     Ok(())
+}
+
+/// Returns the state and the timer of the node's end of a connection, as the kernel lists them.
+fn far_end(connection: &Connection) -> Option<(String, String)> {
+    let ports = connection.ports().expect("the connection is open");
+    let [own, far] = ports.map(|it| format!(":{it:04X}"));
+    let table = std::fs::read_to_string("/proc/net/tcp").expect("Linux has this file");
+    table.lines().find_map(|line| {
+        let [_, local, remote, state, _, timer, ..] = *line.split_whitespace().collect::<Vec<_>>()
+        else {
+            return None;
+        };
+        (local.ends_with(&far) && remote.ends_with(&own)).then(|| (state.into(), timer.into()))
+    })
 }
 
 fn stop_reading(node: &Node) -> Outcome<Connection> {

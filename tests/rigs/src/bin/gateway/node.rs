@@ -125,9 +125,10 @@ impl Connection {
         Ok(head)
     }
 
-    /// Returns whether the connection ends within so many further bytes.
-    pub(crate) fn ends_within(self, bytes: u64) -> Outcome<bool> {
-        Ok(std::io::copy(&mut self.0.take(bytes), &mut std::io::sink())? < bytes)
+    /// Returns the port of this end, and that of the other one.
+    pub(crate) fn ports(&self) -> Outcome<[u16; 2]> {
+        let stream = self.0.get_ref();
+        Ok([stream.local_addr()?.port(), stream.peer_addr()?.port()])
     }
 
     /// As `begin`, but returns the body of an answer with the status 200.
