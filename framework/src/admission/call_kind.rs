@@ -1,7 +1,5 @@
 //! [`CallKind`]: how long admission lets a call wait.
 
-use crate::lease::fencing::FencingToken;
-
 tokio::task_local! {
     static SHORT_WAIT: ();
 }
@@ -18,19 +16,14 @@ pub(crate) enum CallKind {
 }
 
 impl CallKind {
-    pub(crate) fn of(sender: FencingToken, has_short_wait: bool) -> Self {
-        if sender != FencingToken::NONE {
+    pub(crate) fn of(has_begun: bool, has_short_wait: bool) -> Self {
+        if has_begun {
             Self::Begun
         } else if has_short_wait {
             Self::ShortWait
         } else {
             Self::New
         }
-    }
-
-    /// Returns the kind of a call that the present code makes with this token.
-    pub(crate) fn of_caller(token: FencingToken) -> Self {
-        Self::of(token, has_short_wait())
     }
 }
 

@@ -16,7 +16,7 @@ use super::format;
 use crate::message::form::Form;
 use crate::message::schema::{Conversion, Layout, OwnSchema};
 use crate::message::{Body, DecodeError, EncodeError, FrameBuf, Storable, shape};
-use crate::upgrade::earlier_shape;
+use crate::storage::upgrade::earlier_shape;
 
 /// Marks the prefix. Its first byte never occurs in UTF-8, because an archive without a prefix
 /// often begins with a user's text, which must not be mistaken for this marker.

@@ -4,16 +4,10 @@
 //! The next release deletes [`is_busy_text`]. The others stay until a format gives their facts a
 //! field: saved replies and states may have them for ever, or the previous release needs them.
 //!
-//! `save_error` recognises the stored types that have the earlier form of `SaveError`.
-//!
 //! The other folders of this name are in `actor`, `remote/wire`, `storage` and
 //! `testing/schema_check`.
 
-mod save_error;
-
 use std::fmt;
-
-pub(crate) use self::save_error::{earlier_shape, earlier_text};
 
 /// The reason of a `GaveUp` whose effect was cancelled.
 pub(crate) const CANCELLED: &str = "its actor has cancelled it";

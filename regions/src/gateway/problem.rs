@@ -22,7 +22,8 @@ const REJECTION_BYTES_MAX: usize = 4 << 10;
 /// The failures of one route in each 10 s that are all logged.
 const LOGGED_IN_FULL: u64 = 8;
 
-/// Whether the actor has handled the request. With an idempotency key, `Yes` says that this answer is final.
+/// Whether the actor has handled the request. With an idempotency key, `Yes` says that this answer
+/// is final.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Handled {

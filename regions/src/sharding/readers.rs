@@ -131,7 +131,7 @@ impl ShardData {
         {
             return Err(Refused::Moving);
         }
-        Err(Refused::NotSaved(SaveError::Failed(why)))
+        Err(Refused::NotSaved(SaveError::Failed(why).into()))
     }
 
     /// Looks for another node for as long as this node may not run the shard. This runs in the

@@ -12,7 +12,6 @@ use crate::actor::request::converted::{CalledMethod, Converter};
 use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitForRoom};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Interface, Refusal, probe};
-use crate::admission::CallKind;
 use crate::durable::callbacks::method_of;
 use crate::durable::once::{self, OnceDelivery, SuppliedAttempt};
 use crate::header::HeaderRef;
@@ -37,7 +36,7 @@ impl<A: Actor> ActorCell<A> {
             return Err(self.refuse_shape(method));
         }
         if let Some(deadline) = deadline
-            && !self.admits(CallKind::of(head.token, head.has_short_wait), deadline)
+            && !self.admits(head.token, deadline, head.has_short_wait)
         {
             return Err(Refusal::Busy);
         }

@@ -80,6 +80,7 @@ use crate::header::policy::{Policy, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{HasHeader, Header, HeaderRef};
 use crate::id::ActorId;
+use crate::lease::fencing::FencingToken;
 use crate::runtime::erased::erased;
 use crate::runtime::inline::HandlerTime;
 use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Schedule};
@@ -311,12 +312,18 @@ impl<A: Actor> ActorCell<A> {
         }
     }
 
-    /// Whether a call is [admitted](crate::admission).
+    /// Whether a call from the sender of `token` is [admitted](crate::admission).
     #[inline]
-    pub(crate) fn admits(&self, kind: CallKind, deadline: Instant) -> bool {
+    pub(crate) fn admits(
+        &self,
+        token: FencingToken,
+        deadline: Instant,
+        has_short_wait: bool,
+    ) -> bool {
         let Some(admission) = self.header.admission() else {
             return true;
         };
+        let kind = CallKind::of(token != FencingToken::NONE, has_short_wait);
         let mut load = self.load();
         load.is_busy = self.header.is_busy();
         if kind == CallKind::Begun && self.mailbox.is_awaited() {

@@ -44,7 +44,8 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// | [`CallError::KeyReused`] | 422 |
 /// | [`CallError::TooManyKeys`] | 429 |
 /// | a panic, [`ReadError::Unreadable`], [`CallError::UnsavedTurn`], `AnyMember` | 500 |
-/// | [`SaveError::Refused`], [`SaveError::Incomplete`], `SelfCall`, `NoStore`, `ReplyTooLong` | 500 |
+/// | [`SaveError::Refused`], [`SaveError::Incomplete`] | 500 |
+/// | [`CallError::SelfCall`], `NoStore`, `ReplyTooLong` | 500 |
 /// | [`CallError::Busy`] | 503, with `Retry-After: 1` |
 /// | any other | 503 |
 ///
@@ -53,6 +54,7 @@ pub(crate) const NOT_SHOWN: &str = "not shown; return a `HandlerError` to see it
 /// [`CallError::KeyReused`]: crate::CallError::KeyReused
 /// [`CallError::KeyTooLong`]: crate::CallError::KeyTooLong
 /// [`CallError::NotFound`]: crate::CallError::NotFound
+/// [`CallError::SelfCall`]: crate::CallError::SelfCall
 /// [`CallError::TooLong`]: crate::CallError::TooLong
 /// [`CallError::TooManyKeys`]: crate::CallError::TooManyKeys
 /// [`CallError::TooOld`]: crate::CallError::TooOld

@@ -44,9 +44,9 @@ impl Layout {
         Ok(json.text)
     }
 
-    /// Returns a line for each field of a record, with its index and its JSON. It has no name,
-    /// because arguments may be renamed. Fields with the `omitted` indexes have no line, and neither
-    /// have those that are `null`, which another version of the type may lack.
+    /// Returns a line for each field of a record, with its index and its JSON. The line has no
+    /// name, because arguments may be renamed. Fields with the `omitted` indexes are left out, and
+    /// so are fields that are `null`, which another version of the type may lack.
     pub(crate) fn json_without(&self, archive: &[u8], omitted: &[u32]) -> Result<String, Mismatch> {
         let Structure::Record(fields) = &self.structure else {
             return Err(Mismatch::new("has no fields"));

@@ -12,8 +12,8 @@ use crate::message::form::Form;
 use crate::message::schema::{CallConversion, Conversion, Layout, OwnMethod, Signature};
 use crate::message::{Body, shape};
 use crate::storage::stored::{StoredData, prefixed};
+use crate::storage::upgrade::earlier_text;
 use crate::storage::{SaveError, StoredState};
-use crate::upgrade::earlier_text;
 
 /// A call with an idempotency key, as its caller has sent it.
 pub(crate) struct ReceivedCall {

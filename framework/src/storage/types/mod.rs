@@ -16,7 +16,7 @@ use crate::message::Body;
 use crate::message::schema::{
     Conversion, Layout, Mismatch, OwnSchema, Schema, SchemaFile, Subject,
 };
-use crate::upgrade::earlier_shape;
+use crate::storage::upgrade::earlier_shape;
 
 /// The index of a reader, and the conversion to its type.
 type ReaderConversion = (usize, Result<Conversion, Mismatch>);

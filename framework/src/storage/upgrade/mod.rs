@@ -1,5 +1,11 @@
 //! Reads the state files that releases up to 0.1.2 have written without a checksum. The next
 //! release deletes nothing here, because a file keeps its form until its next save.
+//!
+//! `save_error` recognises the stored types that have the earlier form of `SaveError`.
+
+mod save_error;
+
+pub(super) use self::save_error::{earlier_shape, earlier_text};
 
 /// The smallest unit of data that a disk loses.
 const SECTOR_BYTES: usize = 512;

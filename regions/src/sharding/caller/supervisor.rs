@@ -140,7 +140,7 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
         match started.map_err(StartChildError::InDoubt)? {
             Ok(location) => Ok(name.found(id, location)),
             Err(Refused::AlreadyStarted) => Err(StartChildError::AlreadyStarted(self.get(id))),
-            Err(Refused::NotSaved(error)) => Err(StartChildError::NotSaved(error)),
+            Err(Refused::NotSaved(error)) => Err(StartChildError::NotSaved(error.into())),
             Err(Refused::NotStarted(why)) => Err(StartChildError::Failed(why)),
             Err(Refused::NotFound | Refused::Moving | Refused::InDoubt) => Err(
                 StartChildError::Failed("it was stopped meanwhile".to_owned()),

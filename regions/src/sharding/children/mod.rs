@@ -155,7 +155,7 @@ impl ShardChildren {
             }
             if let Err(error) = self.add(&id, arguments.clone(), kept.is_some()).await {
                 return self
-                    .refuse(&id, refusal, starter, Refused::NotSaved(error))
+                    .refuse(&id, refusal, starter, Refused::NotSaved(error.into()))
                     .await;
             }
         } else if self.is_temporary(&id, &arguments) {

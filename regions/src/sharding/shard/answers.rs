@@ -40,12 +40,22 @@ pub(crate) enum Refused {
     /// The child did not start, for this reason, and is not in the list.
     NotStarted(String),
     /// The store has failed, and the record is as before.
-    NotSaved(SaveError),
+    NotSaved(StoreFailure),
     /// The shard is moving to another node, or the child is being stopped. Nothing has changed,
     /// and the caller asks again.
     Moving,
     /// The shard is moving to another node. The child may be in the list or not.
     InDoubt,
+}
+
+/// A [`SaveError`] as nodes send it to each other. A shard's own requests have no turn, and so need
+/// only the variants that describe a store.
+#[message]
+pub(crate) enum StoreFailure {
+    InDoubt,
+    TooLarge(u64),
+    Full,
+    Failed(String),
 }
 
 impl Opened {
@@ -61,7 +71,7 @@ impl Refused {
     pub(in crate::sharding) fn unread(error: SaveError) -> Self {
         match error {
             SaveError::InDoubt => Self::Moving,
-            error => Self::NotSaved(error),
+            error => Self::NotSaved(error.into()),
         }
     }
 
@@ -72,10 +82,32 @@ impl Refused {
     pub(crate) fn reason(self) -> String {
         match self {
             Self::NotStarted(why) => why,
-            Self::NotSaved(error) => error.into_reason(),
+            Self::NotSaved(error) => SaveError::from(error).into_reason(),
             Self::AlreadyStarted => "there is a child with this id".to_owned(),
             Self::NotFound => NO_SUCH_CHILD.to_owned(),
             Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
+        }
+    }
+}
+
+impl From<SaveError> for StoreFailure {
+    fn from(error: SaveError) -> Self {
+        match error {
+            SaveError::InDoubt => Self::InDoubt,
+            SaveError::TooLarge(bytes_max) => Self::TooLarge(bytes_max),
+            SaveError::Full => Self::Full,
+            other => Self::Failed(other.into_reason()),
+        }
+    }
+}
+
+impl From<StoreFailure> for SaveError {
+    fn from(failure: StoreFailure) -> Self {
+        match failure {
+            StoreFailure::InDoubt => Self::InDoubt,
+            StoreFailure::TooLarge(bytes_max) => Self::TooLarge(bytes_max),
+            StoreFailure::Full => Self::Full,
+            StoreFailure::Failed(why) => Self::Failed(why),
         }
     }
 }
@@ -84,7 +116,7 @@ impl From<SaveError> for Refused {
     fn from(error: SaveError) -> Self {
         match error {
             SaveError::InDoubt => Self::InDoubt,
-            error => Self::NotSaved(error),
+            error => Self::NotSaved(error.into()),
         }
     }
 }

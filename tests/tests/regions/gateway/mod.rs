@@ -2,7 +2,7 @@
 //!
 //! - `program`: the actors and the routes.
 //! - `requests`, `events`, `workflows`: the answers of the gateway; `faults` disturbs them.
-//! - `clients`: clients of other ages and languages; `load`: large requests, and the log of a flood.
+//! - `clients`: clients of other ages and languages; `load`: large requests, and floods of logs.
 //! - `floods`: more requests than the actors can answer; `metrics`: the counts of the answers.
 //! - `supplied`: values of `set` that change; `unsaved`: turns that can never be saved.
 //! - `missing_keys`: the answers for a key that was not created.

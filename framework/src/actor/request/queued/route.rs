@@ -17,7 +17,7 @@ use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::{Locating, Passed, RedirectTarget};
 use crate::actor::request::node_link::{Encode, ReceivedReply, RemoteActor, ReplyLink, SendError};
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::admission::CallKind;
+use crate::admission::has_short_wait;
 use crate::header::current;
 use crate::header::deadlock::{Callee, WaitEdge};
 use crate::id::ActorId;
@@ -221,7 +221,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
         match &target.to {
             To::Local(cell) if current::is(cell.header.id) => Need::error(CallError::SelfCall),
             To::Local(cell) if !target.may_reach(cell) => self.wait_or_refuse(NoRoom::Gone),
-            To::Local(cell) if !cell.admits(CallKind::of_caller(token), self.wait.deadline) => {
+            To::Local(cell) if !cell.admits(token, self.wait.deadline, has_short_wait()) => {
                 Need::error(CallError::Busy)
             }
             To::Local(cell) => match cell.room() {
@@ -329,7 +329,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
     fn is_admitted(&self) -> bool {
         match (&self.location().to, current::token_for_output()) {
             (To::Local(cell), Ok(token)) => {
-                cell.admits(CallKind::of_caller(token), self.wait.deadline)
+                cell.admits(token, self.wait.deadline, has_short_wait())
             }
             _ => true,
         }
