@@ -47,7 +47,7 @@ impl SaveError {
         )
     }
 
-    /// Returns whether a repetition would fail in the same way, so that it is pointless.
+    /// Returns whether a repetition of the call would fail in the same way.
     pub fn is_final(&self) -> bool {
         match self {
             Self::TooLarge(_) | Self::Refused(_) | Self::Incomplete(_) => true,

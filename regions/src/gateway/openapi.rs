@@ -165,7 +165,7 @@ fn problem_details() -> Value {
             "title": text("The name of the status."),
             "status": { "type": "integer", "format": "int32" },
             "code": text("The kind of the problem, such as `invalid_input`."),
-            "handled": described(handled, "Whether the method has run for this request. With an Idempotency-Key, `yes` says that this answer is final; after `no`, an earlier request with the key may still have run."),
+            "handled": described(handled, "Whether the actor has handled this request. With an Idempotency-Key, `yes` says that this answer is final; after `no`, an earlier request with the key may still have run."),
             "detail": text("An explanation for people."),
             "instance": text("The id under which the server's log has the reason."),
             "error": { "description": "With the code `error`, the method's own error." },

@@ -19,6 +19,8 @@
 //! - `Overloaded` also shortens the wait to [`TARGET`], as CoDel does (RFC 8289). If calls waited
 //!   until just before their deadlines, they would have no time to spare, and throughput would be
 //!   no higher.
+//!
+//! In each of these states, a call with a short wait may also be refused by [`SHORT_WAIT`].
 
 use std::time::{Duration, Instant};
 
@@ -38,9 +40,10 @@ const TARGET: Duration = Duration::from_millis(500);
 /// The longest wait to which a call of the kind `ShortWait` is admitted. It is longer than
 /// [`TARGET`], so that such calls do not find a shortened queue too long.
 pub(crate) const SHORT_WAIT: Duration = Duration::from_millis(750);
-/// So few queued calls are no flood, however slow their handlers are.
+/// The longest queue that [`SHORT_WAIT`] does not limit, so that a slow handler can have several
+/// callers.
 const FEW_CALLS: usize = 32;
-/// The departures from which on a period that has not ended gives a first pace.
+/// The fewest departures from which a first pace is taken before the first period has ended.
 const EARLY_DEPARTURES: u32 = 8;
 /// A queue is overloaded when more than one in this many calls is refused or expires.
 const CALLS_A_MISS: u32 = 32;
@@ -171,8 +174,8 @@ impl Backlog {
         self.paces[0].min(self.paces[1]).unwrap_or_default()
     }
 
-    /// Returns whether the wait is at most [`SHORT_WAIT`]. Until two periods have ended, this takes
-    /// the pace so far, because a flood could otherwise queue many seconds of work meanwhile.
+    /// Returns whether the wait is at most [`SHORT_WAIT`]. Until two periods have ended, the pace
+    /// so far counts, because a flood could otherwise queue many seconds of work meanwhile.
     fn is_short(&self, now: Instant, ahead: usize) -> bool {
         let pace = match (self.paces, self.period) {
             ([Some(_), _], _) => self.pace(),

@@ -54,7 +54,7 @@ pub mod refusal {
     /// archiving stopped before the end.
     pub const REPLY_TOO_LONG: u32 = 25;
     /// The state that the reply depends on may not have been saved, for the reason in the text. An
-    /// empty text means that the store has not answered.
+    /// empty text means that the store has not answered. A value other than 0 names a refusal.
     pub const NOT_SAVED: u32 = 26;
     /// Like `NOT_SAVED`, because the store is full.
     pub const STORE_FULL: u32 = 27;
