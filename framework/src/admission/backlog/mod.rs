@@ -43,7 +43,8 @@ pub(crate) const SHORT_WAIT: Duration = Duration::from_millis(750);
 /// The longest queue that [`SHORT_WAIT`] does not limit, so that a slow handler can have several
 /// callers.
 const FEW_CALLS: usize = 32;
-/// The fewest departures from which a first pace is taken before the first period has ended.
+/// Before the first period has ended, at least this many calls count as departed, so that one slow
+/// handler does not set the pace.
 const EARLY_DEPARTURES: u32 = 8;
 /// A queue is overloaded when more than one in this many calls is refused or expires.
 const CALLS_A_MISS: u32 = 32;
@@ -180,10 +181,10 @@ impl Backlog {
         let pace = match (self.paces, self.period) {
             ([Some(_), _], _) => self.pace(),
             ([None, Some(pace)], _) => pace,
-            (_, Some((since, departures))) if departures >= EARLY_DEPARTURES => {
-                now.saturating_duration_since(since) / departures
+            (_, Some((since, departures))) => {
+                now.saturating_duration_since(since) / departures.max(EARLY_DEPARTURES)
             }
-            _ => Duration::ZERO,
+            (_, None) => Duration::ZERO,
         };
         ahead <= FEW_CALLS || pace * u32::try_from(ahead).unwrap_or(u32::MAX) <= SHORT_WAIT
     }

@@ -115,6 +115,16 @@ fn a_flood_of_calls_with_a_short_wait_never_has_a_long_queue() {
 }
 
 #[test]
+fn a_flood_that_holds_its_server_up_is_refused_before_a_pace_is_known() {
+    let mut server = Server::new();
+    server.kind = CallKind::ShortWait;
+    server.run(3, 1_000, 20 * SECOND);
+    server.speed = 0;
+    server.run(1_000, 1_000, 20 * SECOND);
+    assert!(server.deadlines.len() <= 300, "{}", server.deadlines.len());
+}
+
+#[test]
 fn a_few_callers_of_a_slow_handler_are_admitted_despite_their_short_wait() {
     let (mut backlog, mut now) = (Backlog::default(), Instant::now());
     for _ in 0..50 {
