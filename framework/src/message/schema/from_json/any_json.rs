@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::tokens::Token;
+use super::tokens::{Token, length_of_first};
 use super::{JsonError, QUOTED_CHARS_MAX};
 use crate::message::codec::json::NESTING_MAX;
 
@@ -44,23 +44,6 @@ pub(super) fn compact(json: Token<'_>, is_value: bool) -> Result<String, JsonErr
         }
     }
     Ok(compact)
-}
-
-/// Returns the length of the string, the number, the word or the symbol that begins valid JSON.
-fn length_of_first(json: &str) -> usize {
-    let is_literal = |it: u8| it.is_ascii_alphanumeric() || b"+-.".contains(&it);
-    if !json.starts_with('"') {
-        return json.bytes().take_while(|it| is_literal(*it)).count().max(1);
-    }
-    let mut bytes = json.bytes().enumerate().skip(1);
-    while let Some((at, byte)) = bytes.next() {
-        match byte {
-            b'"' => return at + 1,
-            b'\\' => _ = bytes.next(),
-            _ => {}
-        }
-    }
-    json.len()
 }
 
 /// Refuses the strings that `serde_json` reserves. After a key with this prefix, `serde_json` may

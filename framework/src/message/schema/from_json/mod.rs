@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! reader   checks JSON against a layout, and turns it into a `Parsed` value
-//! tokens   lets serde_json check the syntax, and splits an array or an object into its values
+//! tokens   lets serde_json check the syntax, and then walks through the values
 //! any_json checks a field that holds any JSON
 //! texts    parses numbers, times, ids and bytes from their texts
 //! value    `Parsed`, a value without its Rust type, and the code that writes its archive
@@ -21,6 +21,7 @@ mod value;
 use std::fmt;
 
 use self::reader::JsonReader;
+use self::tokens::Tokens;
 use super::Layout;
 use crate::message::Body;
 
@@ -50,7 +51,7 @@ impl Layout {
         if self.has_opaque_part() {
             return Err(JsonError::new("has a type that has no JSON"));
         }
-        let value = JsonReader::new().root(self, tokens::document(text)?, supplied)?;
+        let value = JsonReader::new().root(self, Tokens::of_document(text)?, supplied)?;
         value.archive(self).map_err(|_| JsonError::too_large())
     }
 }

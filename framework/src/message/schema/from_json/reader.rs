@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use super::tokens::{self, Token, Tokens};
+use super::tokens::{Token, Tokens};
 use super::value::Parsed;
 use super::{JsonError, any_json, texts};
 use crate::message::schema::layout::{LaidField, LaidVariant, Layout, Structure};
@@ -29,30 +29,30 @@ impl JsonReader {
     pub(super) fn root<'a>(
         &mut self,
         layout: &Layout,
-        json: Token<'a>,
+        mut json: Tokens<'a>,
         supplied: &'a [(&str, String)],
     ) -> Read<'a> {
         match &layout.structure {
             Structure::Record(fields) if !supplied.is_empty() => {
-                self.named_fields(fields, json, supplied).map(Parsed::Parts)
+                (self.named_fields(fields, &mut json, supplied)).map(Parsed::Parts)
             }
-            _ => self.value(layout, json),
+            _ => self.value(layout, &mut json),
         }
     }
 
-    fn value<'a>(&mut self, layout: &Layout, json: Token<'a>) -> Read<'a> {
+    fn value<'a>(&mut self, layout: &Layout, json: &mut Tokens<'a>) -> Read<'a> {
         let left = self.values_left.checked_sub(1);
         self.values_left = left.ok_or_else(JsonError::too_large)?;
         match (&layout.structure, &*layout.word) {
             (Structure::Opaque | Structure::Stream(_), _) => {
                 Err(JsonError::new("has a type that has no JSON"))
             }
-            (Structure::Plain, _) => texts::plain(layout, json),
-            (Structure::Text, _) => text(json).map(Parsed::Text),
+            (Structure::Plain, _) => texts::plain(layout, json.value()),
+            (Structure::Text, _) => text(json.value()).map(Parsed::Text),
             (_, word @ ("json" | "serde")) => {
-                any_json::compact(json, word == "json").map(|it| Parsed::Text(it.into()))
+                any_json::compact(json.value(), word == "json").map(|it| Parsed::Text(it.into()))
             }
-            _ if layout.is_ref() => actor_ref(json),
+            _ if layout.is_ref() => actor_ref(json.value()),
             (Structure::StoredAs(number), "nonzero") => match self.value(number, json)? {
                 Parsed::Signed(0) | Parsed::Unsigned(0) => Err(JsonError::new("must not be 0")),
                 number => Ok(number),
@@ -60,59 +60,63 @@ impl JsonReader {
             (Structure::StoredAs(form), word) => {
                 texts::stored_form(word, json).unwrap_or_else(|| self.value(form, json))
             }
-            (Structure::List(element), "vec") if element.word == "u8" => texts::bytes(json),
-            (Structure::List(element), "vec") => self.list(element, json).map(Parsed::Parts),
-            (Structure::List(element), "set") => sorted(self.list(element, json)?, |it| it),
+            (Structure::List(element), "vec") if element.word == "u8" => texts::bytes(json.value()),
+            (Structure::List(element), "vec") => self.list(json, |_| element).map(Parsed::Parts),
+            (Structure::List(element), "set") => sorted(self.list(json, |_| element)?, |it| it),
             (Structure::List(entry), _) => self.map(entry, json),
             (Structure::Array(length, element), _) => {
-                let elements = exactly(*length, json)?;
-                self.each(elements, |_| element).map(Parsed::Parts)
+                check_length(*length, *json)?;
+                self.list(json, |_| element).map(Parsed::Parts)
             }
             (Structure::Boxed(content) | Structure::Nested(content), _) => {
                 self.value(content, json)
             }
             (Structure::Record(fields), "tuple") => self.tuple(fields, json).map(Parsed::Parts),
             (Structure::Record(fields), _) => self.fields(fields, json).map(Parsed::Parts),
-            (Structure::Union(_), "option") if json.is_null() => Ok(Parsed::Variant(0, Vec::new())),
+            (Structure::Union(_), "option") if json.take("null") => {
+                Ok(Parsed::Variant(0, Vec::new()))
+            }
             (Structure::Union(variants), "option") => {
                 Ok(Parsed::Variant(1, self.fields(&variants[1].fields, json)?))
             }
-            (Structure::Union(variants), _) => self.variant(variants, json),
+            (Structure::Union(variants), _) => self.variant(variants, json.value()),
         }
     }
 
-    fn list<'a>(&mut self, element: &Layout, json: Token<'a>) -> ReadAll<'a> {
-        let elements = json.array().ok_or_else(|| JsonError::must_be("an array"))?;
-        self.each(elements, |_| element)
-    }
-
-    fn tuple<'a>(&mut self, fields: &[LaidField], json: Token<'a>) -> ReadAll<'a> {
-        self.each(exactly(fields.len(), json)?, |index| &fields[index].layout)
-    }
-
-    fn each<'a, 'l>(
+    /// Reads an array. `layout` returns the type of the element at an index.
+    fn list<'a, 'l>(
         &mut self,
-        elements: Tokens<'a>,
+        json: &mut Tokens<'a>,
         layout: impl Fn(usize) -> &'l Layout,
     ) -> ReadAll<'a> {
-        let read = |(index, json)| {
-            let value = self.value(layout(index), json);
-            value.map_err(|error| error.within(index))
-        };
-        elements.enumerate().map(read).collect()
+        if !json.take("[") {
+            return Err(JsonError::must_be("an array"));
+        }
+        let mut elements = Vec::new();
+        while !json.take("]") {
+            let index = elements.len();
+            let element = self.value(layout(index), json);
+            elements.push(element.map_err(|error| error.within(index))?);
+        }
+        Ok(elements)
     }
 
-    fn map<'a>(&mut self, entry: &Layout, json: Token<'a>) -> Read<'a> {
+    fn tuple<'a>(&mut self, fields: &[LaidField], json: &mut Tokens<'a>) -> ReadAll<'a> {
+        check_length(fields.len(), *json)?;
+        self.list(json, |index| &fields[index].layout)
+    }
+
+    fn map<'a>(&mut self, entry: &Layout, json: &mut Tokens<'a>) -> Read<'a> {
         let value = match entry.structure.parts()[..] {
             [key, value] if key.word == "string" => value,
-            _ => return sorted(self.list(entry, json)?, key_of),
+            _ => return sorted(self.list(json, |_| entry)?, key_of),
         };
         let mut members = members(json)?;
         members.sort_by(|a, b| a.0.cmp(&b.0));
         if let Some([(key, _), _]) = members.array_windows().find(|[a, b]| a.0 == b.0) {
             return Err(twice().within(key));
         }
-        let read = |(key, json)| match self.value(value, json) {
+        let read = |(key, json): (_, Token<'a>)| match self.value(value, &mut json.parts()) {
             Ok(value) => Ok(Parsed::Parts(vec![Parsed::Text(key), value])),
             Err(error) => Err(error.within(key)),
         };
@@ -126,10 +130,10 @@ impl JsonReader {
             if let Some(variant) = find(&name).filter(|it| it.fields.is_empty()) {
                 return Ok(Parsed::Variant(variant.tag, Vec::new()));
             }
-        } else if let Ok([(name, json)]) = members(json).as_deref()
+        } else if let Ok([(name, json)]) = members(&mut json.parts()).as_deref()
             && let Some(variant) = find(name).filter(|it| !it.fields.is_empty())
         {
-            let fields = self.fields(&variant.fields, *json);
+            let fields = self.fields(&variant.fields, &mut json.parts());
             let fields = fields.map_err(|error| error.within(name))?;
             return Ok(Parsed::Variant(variant.tag, fields));
         }
@@ -142,7 +146,7 @@ impl JsonReader {
     }
 
     /// Reads the fields of a struct or a variant. As in serde, a newtype is written as its content.
-    fn fields<'a>(&mut self, fields: &[LaidField], json: Token<'a>) -> ReadAll<'a> {
+    fn fields<'a>(&mut self, fields: &[LaidField], json: &mut Tokens<'a>) -> ReadAll<'a> {
         match fields {
             [only] if only.name == "0" => Ok(vec![self.value(&only.layout, json)?]),
             [first, ..] if first.name == "0" => self.tuple(fields, json),
@@ -153,17 +157,20 @@ impl JsonReader {
     fn named_fields<'a>(
         &mut self,
         fields: &[LaidField],
-        json: Token<'a>,
+        json: &mut Tokens<'a>,
         supplied: &'a [(&str, String)],
     ) -> ReadAll<'a> {
         let supplied = |field: &LaidField| supplied.iter().find(|it| it.0 == field.name);
         let open = || (fields.iter().enumerate()).filter(|(_, it)| supplied(it).is_none());
+        if !json.take("{") {
+            return Err(no_object());
+        }
         let mut values: Vec<_> = fields.iter().map(|_| None).collect();
-        for (name, json) in json.object().ok_or_else(no_object)? {
-            let name = name.string().ok_or_else(no_object)?;
+        while !json.take("}") {
+            let name = json.value().string().ok_or_else(no_object)?;
             let Some((index, field)) = open().find(|(_, it)| it.name == name) else {
                 // A newer client may leave an `Option` empty that this program lacks (E4).
-                if json.is_null() {
+                if json.take("null") {
                     continue;
                 }
                 return Err(unknown_field(open().map(|(_, it)| &*it.name)).within(name));
@@ -175,13 +182,15 @@ impl JsonReader {
             values[index] = Some(value.map_err(|error| error.within(name))?);
         }
         let mut absent = |field: &LaidField| {
-            let json = match supplied(field) {
-                Some((_, text)) => tokens::document(text.as_bytes())?,
-                None if matches!(&*field.layout.word, "option" | "()") => Token::NULL,
-                None if field.is_ignorable => empty(&field.layout),
+            let mut json = match supplied(field) {
+                Some((_, text)) => Tokens::of_document(text.as_bytes())?,
+                None if matches!(&*field.layout.word, "option" | "()") => {
+                    Token::new("null").parts()
+                }
+                None if field.is_ignorable => empty(&field.layout).parts(),
                 None => return Err(JsonError::new("is missing")),
             };
-            self.value(&field.layout, json)
+            self.value(&field.layout, &mut json)
         };
         let complete = |(value, field): (Option<_>, &LaidField)| match value {
             Some(value) => Ok(value),
@@ -208,24 +217,33 @@ fn text(json: Token<'_>) -> Result<Cow<'_, str>, JsonError> {
     json.string().ok_or_else(expected)
 }
 
-fn members(json: Token<'_>) -> Result<Vec<(Cow<'_, str>, Token<'_>)>, JsonError> {
-    let members = json.object().ok_or_else(no_object)?;
-    let members = members.map(|(key, value)| Some((key.string()?, value)));
-    members.collect::<Option<_>>().ok_or_else(no_object)
+/// Takes the keys and values of an object, including duplicate keys.
+fn members<'a>(json: &mut Tokens<'a>) -> Result<Vec<(Cow<'a, str>, Token<'a>)>, JsonError> {
+    if !json.take("{") {
+        return Err(no_object());
+    }
+    let mut members = Vec::new();
+    while !json.take("}") {
+        members.push((json.value().string().ok_or_else(no_object)?, json.value()));
+    }
+    Ok(members)
 }
 
 fn no_object() -> JsonError {
     JsonError::must_be("an object")
 }
 
-fn exactly(length: usize, json: Token<'_>) -> Result<Tokens<'_>, JsonError> {
-    let elements = json.array().filter(|it| it.clone().count() == length);
-    elements.ok_or_else(|| JsonError::must_be(format_args!("an array of {length} elements")))
+fn check_length(length: usize, mut json: Tokens<'_>) -> Result<(), JsonError> {
+    let is_array = json.take("[");
+    let elements = std::iter::from_fn(|| (!json.take("]")).then(|| json.value()));
+    (is_array && elements.count() == length)
+        .then_some(())
+        .ok_or_else(|| JsonError::must_be(format_args!("an array of {length} elements")))
 }
 
 /// Returns the saved form of a ref, which has only its name and its key (rule W41).
 fn actor_ref(json: Token<'_>) -> Read<'static> {
-    let members = members(json).unwrap_or_default();
+    let members = members(&mut json.parts()).unwrap_or_default();
     let member = |name| members.iter().find(|it| it.0 == name)?.1.string();
     let node = match (member("name"), member("key")) {
         (Some(name), Some(key)) if members.len() == 2 => format!("\0n{name}\0{key}"),

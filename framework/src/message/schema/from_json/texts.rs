@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
 
 use super::JsonError;
-use super::tokens::Token;
+use super::tokens::{Token, Tokens};
 use super::value::Parsed::{self, Bytes, Parts, Signed, Unsigned, Variant};
 use crate::message::schema::layout::Layout;
 
@@ -85,9 +85,9 @@ pub(super) fn bytes(json: Token<'_>) -> Read {
     bytes.ok_or_else(|| JsonError::must_be("a string in base64"))
 }
 
-/// Reads a value of the type that has the name `word` in a schema. Returns `None` if that type has
-/// no special text.
-pub(super) fn stored_form(word: &str, json: Token<'_>) -> Option<Read> {
+/// Reads a value of the type that has the name `word` in a schema. Takes nothing, and returns
+/// `None`, if that type has no special text.
+pub(super) fn stored_form(word: &str, json: &mut Tokens<'_>) -> Option<Read> {
     let (parse, expected): (Parse, _) = match word {
         "ipv4" => (|it| it.parse().ok().map(ipv4), "an IPv4 address"),
         "ipv6" => (|it| it.parse().ok().map(ipv6), "an IPv6 address"),
@@ -113,7 +113,7 @@ pub(super) fn stored_form(word: &str, json: Token<'_>) -> Option<Read> {
         ),
         _ => return None,
     };
-    Some(parse(&json.unquoted()).ok_or_else(|| JsonError::must_be(expected)))
+    Some(parse(&json.value().unquoted()).ok_or_else(|| JsonError::must_be(expected)))
 }
 
 /// The number `digits / 10^scale`, with its sign.

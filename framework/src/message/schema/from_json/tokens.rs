@@ -1,38 +1,77 @@
-//! Splits JSON into its values, one level at a time. A value stays a text until its type is known.
-//! So a number keeps all its digits, and the depth of the recursion depends on the schema, not on
-//! the input.
+//! Walks through JSON whose syntax `serde_json` has checked. A value stays a text until its type is
+//! known. So a number keeps all its digits, and the depth of the recursion depends on the schema,
+//! not on the input.
 
 use std::borrow::Cow;
-use std::fmt;
 
-use serde::de::{Deserializer as _, MapAccess, Visitor};
-use serde_json::value::RawValue;
+use serde::de::IgnoredAny;
 
 use super::JsonError;
 use crate::runtime::text::without_bom;
 
-/// The text of one JSON value. Its syntax is checked, and it has no white space around it.
+/// The rest of a valid text. It begins with a value, a key or a closing bracket, because commas and
+/// colons are skipped like white space.
+#[derive(Clone, Copy)]
+pub(super) struct Tokens<'a>(&'a str);
+
+/// The text of one JSON value, without white space around it.
 #[derive(Clone, Copy)]
 pub(super) struct Token<'a>(&'a str);
 
-/// The items of an array.
-pub(super) type Tokens<'a> = std::vec::IntoIter<Token<'a>>;
+impl<'a> Tokens<'a> {
+    /// Checks the syntax of a whole text, which may begin with a byte order mark.
+    pub(super) fn of_document(bytes: &'a [u8]) -> Result<Self, JsonError> {
+        let text = str::from_utf8(bytes).ok().filter(|it| !it.contains('\0'));
+        let text = without_bom(text.ok_or_else(|| JsonError::must_be("text in UTF-8"))?);
+        let checked = serde_json::from_str::<IgnoredAny>(text);
+        checked.map_err(|error| JsonError::new(format!("is not valid: {error}")))?;
+        Ok(Self(text.trim_ascii_start()))
+    }
 
-/// Checks the syntax of a whole text, which may begin with a byte order mark.
-pub(super) fn document(bytes: &[u8]) -> Result<Token<'_>, JsonError> {
-    let text = str::from_utf8(bytes).ok().filter(|it| !it.contains('\0'));
-    let text = text.ok_or_else(|| JsonError::must_be("text in UTF-8"))?;
-    let value = serde_json::from_str::<&RawValue>(without_bom(text));
-    let value = value.map_err(|error| JsonError::new(format!("is not valid: {error}")))?;
-    Ok(Token(value.get()))
+    /// Takes a bracket or a word, if that comes next.
+    #[inline]
+    pub(super) fn take(&mut self, symbol: &str) -> bool {
+        let is_next = self.0.starts_with(symbol);
+        if is_next {
+            self.skip(symbol.len());
+        }
+        is_next
+    }
+
+    /// Takes the next key, or the next value with all its parts.
+    pub(super) fn value(&mut self) -> Token<'a> {
+        let (text, mut length, mut depth) = (self.0, 0, 0_usize);
+        while let Some(first) = text.as_bytes().get(length) {
+            length += length_of_first(&text[length..]);
+            match first {
+                b'{' | b'[' => depth += 1,
+                b'}' | b']' => depth = depth.saturating_sub(1),
+                _ => {}
+            }
+            if depth == 0 {
+                break;
+            }
+        }
+        self.skip(length);
+        Token(&text[..length])
+    }
+
+    #[inline]
+    fn skip(&mut self, length: usize) {
+        let is_gap = |it: &&u8| matches!(**it, 0..=b' ' | b',' | b':');
+        let gap = self.0.as_bytes()[length..].iter().take_while(is_gap);
+        self.0 = &self.0[length + gap.count()..];
+    }
 }
 
 impl<'a> Token<'a> {
-    pub(super) const NULL: Self = Self("null");
-
     /// Takes a text that is known to be one valid value.
     pub(super) fn new(text: &'a str) -> Self {
         Self(text)
+    }
+
+    pub(super) fn parts(self) -> Tokens<'a> {
+        Tokens(self.0)
     }
 
     pub(super) fn is_null(self) -> bool {
@@ -40,6 +79,7 @@ impl<'a> Token<'a> {
     }
 
     /// Returns the content of a string.
+    #[inline]
     pub(super) fn string(self) -> Option<Cow<'a, str>> {
         match self.0.strip_prefix('"')?.strip_suffix('"')? {
             plain if plain.bytes().all(|it| it != b'\\') => Some(plain.into()),
@@ -53,42 +93,26 @@ impl<'a> Token<'a> {
         self.string().unwrap_or(self.0.into())
     }
 
-    pub(super) fn array(self) -> Option<Tokens<'a>> {
-        let is_array = self.0.starts_with('[');
-        let items: Vec<&RawValue> = is_array.then(|| serde_json::from_str(self.0).ok())??;
-        let items: Vec<_> = items.into_iter().map(|it| Self(it.get())).collect();
-        Some(items.into_iter())
-    }
-
-    /// Returns the keys and values of an object, including duplicate keys.
-    pub(super) fn object(self) -> Option<impl Iterator<Item = (Self, Self)>> {
-        let mut json = serde_json::Deserializer::from_str(self.0);
-        let is_object = self.0.starts_with('{');
-        let members = is_object.then(|| json.deserialize_map(Members).ok())??;
-        Some(members.into_iter())
-    }
-
     /// Returns the JSON text, with its quotes if it is a string.
     pub(super) fn text(self) -> &'a str {
         self.0
     }
 }
 
-/// Reads the keys and values of an object. A map would drop duplicate keys.
-struct Members;
-
-impl<'a> Visitor<'a> for Members {
-    type Value = Vec<(Token<'a>, Token<'a>)>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
+/// Returns the length of the string, the number, the word or the symbol that begins valid JSON.
+#[inline]
+pub(super) fn length_of_first(json: &str) -> usize {
+    let is_literal = |it: &u8| matches!(it, b'0'..=b'9' | b'a'..=b'z' | b'E' | b'+' | b'-' | b'.');
+    if !json.starts_with('"') {
+        return json.bytes().take_while(is_literal).count().max(1);
     }
-
-    fn visit_map<M: MapAccess<'a>>(self, mut object: M) -> Result<Self::Value, M::Error> {
-        let mut members = Vec::new();
-        while let Some((key, value)) = object.next_entry::<&RawValue, &RawValue>()? {
-            members.push((Token(key.get()), Token(value.get())));
+    let mut bytes = json.bytes().enumerate().skip(1);
+    while let Some((at, byte)) = bytes.next() {
+        match byte {
+            b'"' => return at + 1,
+            b'\\' => _ = bytes.next(),
+            _ => {}
         }
-        Ok(members)
     }
+    json.len()
 }
