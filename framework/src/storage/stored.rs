@@ -153,7 +153,7 @@ pub(crate) struct StoredData<'a> {
 impl<'a> StoredData<'a> {
     pub(super) fn has_shape_of(self, layout: &Layout) -> bool {
         let is_own = |shape| self.shape == StoredState::shape_for(shape);
-        is_own(layout.shape) || earlier_shape(&layout.to_string()).is_some_and(is_own)
+        is_own(layout.shape) || earlier_shape(layout).is_some_and(is_own)
     }
 
     /// Returns the schema text in the prefix, if there is a prefix.

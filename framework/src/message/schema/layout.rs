@@ -310,19 +310,20 @@ impl Layout {
     }
 
     /// Returns whether this type, or any type in it, passes the test.
-    pub(super) fn contains(&self, test: fn(&Structure) -> bool) -> bool {
+    pub(crate) fn contains(&self, test: fn(&Self) -> bool) -> bool {
         let in_fields = |fields: &[LaidField]| fields.iter().any(|it| it.layout.contains(test));
-        test(&self.structure)
+        test(self)
             || match &self.structure {
                 Structure::Record(fields) => in_fields(fields),
                 Structure::Union(variants) => variants.iter().any(|it| in_fields(&it.fields)),
+                Structure::List(element) => element.contains(test),
                 other => other.parts().iter().any(|it| it.contains(test)),
             }
     }
 
     /// Returns whether the structure of any part is unknown.
     pub fn has_opaque_part(&self) -> bool {
-        self.contains(Structure::is_opaque)
+        self.contains(|it| matches!(it.structure, Structure::Opaque))
     }
 
     pub(super) fn is_ref(&self) -> bool {
@@ -405,10 +406,6 @@ impl Structure {
                 fields.map(|it| &it.layout).collect()
             }
         }
-    }
-
-    pub(super) fn is_opaque(&self) -> bool {
-        matches!(self, Self::Opaque)
     }
 
     pub(super) fn is_pointer(&self) -> bool {

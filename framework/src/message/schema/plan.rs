@@ -208,7 +208,7 @@ impl Conversion {
         }
         if old.has_same_archives(new)
             && old.size == new.size
-            && !old.contains(Structure::is_pointer)
+            && !old.contains(|it| it.structure.is_pointer())
         {
             return Ok(Step::Copy(old.size));
         }

@@ -76,7 +76,11 @@ impl StoredTypes {
     /// first.
     pub fn shapes(&self) -> Vec<u64> {
         let mut shapes: Vec<_> = self.readers.iter().map(|it| it.layout.shape).collect();
-        shapes.extend(self.readers.iter().filter_map(|it| earlier_shape(&it.text)));
+        shapes.extend(
+            self.readers
+                .iter()
+                .filter_map(|it| earlier_shape(&it.layout)),
+        );
         for old in self.listed() {
             if !shapes.contains(&old.shape) && matches!(self.reader_of_all(old), Ok(Some(_))) {
                 shapes.push(old.shape);
@@ -215,7 +219,8 @@ impl StoredTypes {
         }
         let differs = |(index, _): &ReaderConversion| {
             let reader = self.readers[*index];
-            reader.layout.shape != writer.shape && earlier_shape(&reader.text) != Some(writer.shape)
+            reader.layout.shape != writer.shape
+                && earlier_shape(&reader.layout) != Some(writer.shape)
         };
         let lacking =
             |it: &ReaderConversion| it.1.as_ref().map_or(usize::MAX, Conversion::lacking_parts);

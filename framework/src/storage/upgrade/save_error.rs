@@ -1,7 +1,9 @@
 //! The types that had a `SaveError` up to 0.1.4, when it lacked its last three variants. Their
 //! archives are valid for the present types, but have other shapes, and the oldest have no schema.
 
+use crate::message::Message as _;
 use crate::message::schema::Layout;
+use crate::storage::SaveError;
 
 const PRESENT: &str = "enum{InDoubt{},TooLarge{0:u64},Full{},Failed{0:string},Refused{0:string},\
     Incomplete{0:string},Blocked{0:string}}";
@@ -12,9 +14,10 @@ pub(crate) fn earlier_text(text: &str) -> Option<String> {
     (text.contains(PRESENT)).then(|| text.replace(PRESENT, EARLIER))
 }
 
-/// Returns the shape that the type with this schema had in 0.1.4, if it has a `SaveError`.
-pub(crate) fn earlier_shape(text: &str) -> Option<u64> {
-    Some(Layout::parse(&earlier_text(text)?).ok()?.shape)
+/// Returns the shape that this type had in 0.1.4, if it has a `SaveError`.
+pub(crate) fn earlier_shape(layout: &Layout) -> Option<u64> {
+    let text = (layout.contains(|it| it.shape == SaveError::SHAPE)).then(|| layout.to_string())?;
+    Some(Layout::parse(&earlier_text(&text)?).ok()?.shape)
 }
 
 #[cfg(test)]
