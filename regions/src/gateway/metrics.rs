@@ -1,10 +1,12 @@
 //! [`RouteMetrics`]: counts the answers of one route by their status, and records their times.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use metrics::{Label, counter, describe_counter, describe_histogram, histogram};
+use metrics::{
+    Counter, Histogram, Label, counter, describe_counter, describe_histogram, histogram,
+};
 
 use super::operation::Operation;
 
@@ -15,6 +17,9 @@ pub(super) struct RouteMetrics {
     /// The path as the program has listed it, so that no client can add a series.
     route: Label,
     method: Label,
+    /// These are looked up at their first use, so that a route without requests has no series.
+    successes: OnceLock<Counter>,
+    durations: OnceLock<Histogram>,
 }
 
 impl RouteMetrics {
@@ -30,13 +35,25 @@ impl RouteMetrics {
         Self {
             route: Label::new("route", Arc::<str>::from(&*operation.path)),
             method: Label::new("method", operation.kind.verb()),
+            successes: OnceLock::new(),
+            durations: OnceLock::new(),
         }
     }
 
     pub(super) fn note_answer(&self, status: StatusCode, time: Duration) {
-        let Self { route, method } = self;
-        let status = Label::new("status", status.as_str().to_owned());
-        counter!(REQUESTS, vec![route.clone(), method.clone(), status]).increment(1);
-        histogram!(DURATION, vec![route.clone(), method.clone()]).record(time);
+        let labels = || vec![self.route.clone(), self.method.clone()];
+        let answers = || {
+            let mut labels = labels();
+            labels.push(Label::new("status", status.as_str().to_owned()));
+            counter!(REQUESTS, labels)
+        };
+        match status {
+            StatusCode::OK => self.successes.get_or_init(answers).increment(1),
+            _ => answers().increment(1),
+        }
+        let durations = self
+            .durations
+            .get_or_init(|| histogram!(DURATION, labels()));
+        durations.record(time);
     }
 }

@@ -1,6 +1,7 @@
 //! [`Target`]: the user behind a request, and the actor that this user reaches.
 
 use std::any::Any;
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
@@ -80,8 +81,11 @@ impl Target {
         format!("http:{}", hex::encode(hash.finish()))
     }
 
-    pub(super) fn key(&self) -> Result<String, HttpProblem> {
-        let key = self.key.join("/");
+    pub(super) fn key(&self) -> Result<Cow<'_, str>, HttpProblem> {
+        let key = match &self.key[..] {
+            [only] => Cow::from(only),
+            parts => parts.join("/").into(),
+        };
         let why = match &self.key[..] {
             [] => {
                 return Err(HttpProblem::mistake(
