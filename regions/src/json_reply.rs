@@ -39,6 +39,7 @@ pub(crate) enum StorageFault {
     Transient,
     TooLarge,
     Refused,
+    Blocked,
     Unreadable,
 }
 
@@ -126,9 +127,9 @@ impl ReplyForm {
     /// content of an `Err` together with the type of that error.
     fn take_apart(&self, mut json: String) -> (String, Option<&'static Schema>) {
         for error in &self.errors {
-            match content(&json, r#"{"Ok":"#) {
-                Some(value) => json = value,
-                None => return (content(&json, r#"{"Err":"#).unwrap_or(json), Some(error)),
+            if !unwrap_variant(&mut json, r#"{"Ok":"#) {
+                unwrap_variant(&mut json, r#"{"Err":"#);
+                return (json, Some(error));
             }
         }
         (json, None)
@@ -145,6 +146,7 @@ impl StorageFault {
         {
             Some("TooLarge") => Self::TooLarge,
             Some("Refused" | "Incomplete") => Self::Refused,
+            Some("Blocked") => Self::Blocked,
             Some("Unreadable") => Self::Unreadable,
             _ => Self::Transient,
         }
@@ -161,10 +163,15 @@ struct HandlerFields {
     text: String,
 }
 
-/// Returns the content of an enum variant's JSON, if `json` begins with `start`, which is the
-/// opening brace and the variant's key.
-fn content(json: &str, start: &str) -> Option<String> {
-    Some(json.strip_prefix(start)?.strip_suffix('}')?.to_owned())
+/// Leaves only the content of an enum variant's JSON, and returns true, if `json` begins with
+/// `start`, which is the opening brace and the variant's key.
+fn unwrap_variant(json: &mut String, start: &str) -> bool {
+    let is_variant = json.starts_with(start);
+    if is_variant {
+        json.pop();
+        json.drain(..start.len());
+    }
+    is_variant
 }
 
 /// Returns whether `schema` describes the type `T`. It compares names and shapes rather than

@@ -249,6 +249,9 @@ impl CallEnd {
                 HttpProblem::private(413, "too_large", Handled::Yes, why)
             }
             Self::Storage(why, StorageFault::Refused) => HttpProblem::not_saved(Handled::Yes, why),
+            Self::Storage(why, StorageFault::Blocked) => {
+                HttpProblem::private(503, "unavailable", Handled::Yes, why)
+            }
             Self::Storage(why, StorageFault::Unreadable) => {
                 HttpProblem::internal(Handled::Yes, why)
             }

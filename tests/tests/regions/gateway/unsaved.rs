@@ -91,6 +91,11 @@ impl Desk {
         }
     }
 
+    pub async fn post(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        let receiver = cx.keyed(DESKS).get("other");
+        cx.send(receiver.reject("x".repeat(60_000))).await
+    }
+
     pub fn reject(&self, text: String) -> Result<(), String> {
         Err(format!("{} bytes beside {}", text.len(), self.text.len()))
     }
@@ -120,6 +125,7 @@ fn browser(node: &TestNode, user: &'static str) -> Browser {
     let desk = Routes::keyed(DESKS, "/desk", own_wallet);
     let desk = desk
         .post(|it| it.spam)
+        .post_once(|it| it.post)
         .post_once(|it| it.err)
         .allow_missing_key();
     let gateway = Gateway::new().routes(desk.post_once(|it| it.note).allow_missing_key());
@@ -189,6 +195,15 @@ fn a_full_outbox_is_no_doubt() {
         let refusal = async || Some(ann.post("/desk/spam", "", "").await).filter(|it| it.0 != 200);
         let refusal = until("a full outbox", refusal).await;
         assert_eq!(problem(refusal), "503 unavailable no");
+
+        let mut keys = (0..).map(|it| format!("k{it}"));
+        let returned = loop {
+            let answer = ann.post("/desk/post", &keys.next().unwrap(), "").await;
+            if answer.0 != 200 {
+                break answer;
+            }
+        };
+        assert_eq!(problem(returned), "503 unavailable no");
     });
 }
 
