@@ -363,6 +363,13 @@ impl<A: Actor> Redirector<A> {
         self.end_calls(Refusal::Denied(why), true);
     }
 
+    /// As [`fail_as_absent`](Self::fail_as_absent), but the calls end with
+    /// [`CallError::KeyTooLong`](crate::CallError::KeyTooLong).
+    #[doc(hidden)]
+    pub fn refuse_long_key(&self) {
+        self.end_calls(Refusal::KeyTooLong, true);
+    }
+
     fn end_calls(&self, failure: Refusal, is_absent: bool) {
         self.0.location.send_modify(|located| {
             located.is_absent = is_absent;

@@ -158,8 +158,9 @@ pub enum CallError {
     /// handled.
     #[error("the key of the request was used for another request; use a new key")]
     KeyReused,
-    /// The idempotency key has more than 256 bytes. Not sent.
-    #[error("the key of the request has more than 256 bytes")]
+    /// The idempotency key has more than 256 bytes, or the key of the actor more than 1,024. Not
+    /// sent.
+    #[error("the key of the request has more than 256 bytes, or that of the actor more than 1,024")]
     KeyTooLong,
     /// The [first attempt](crate::durable::OnceCall::first_attempt) is older than the idempotency
     /// keys that the actor remembers. The method has not run for this attempt, but may have run for
@@ -445,6 +446,8 @@ pub enum Refusal {
     Busy,
     /// The actor has no saved state, and the method does not create one.
     NotFound,
+    /// No actor can have a key of this length.
+    KeyTooLong,
     /// The guard of the session does not allow the request, for this reason.
     Denied(Arc<str>),
 }
@@ -463,6 +466,7 @@ impl Refusal {
             Self::LeaseExpired => "lease_expired",
             Self::Superseded => "superseded",
             Self::NotFound => "not_found",
+            Self::KeyTooLong => "request_key",
             Self::Busy => "busy",
             Self::Denied(_) => "denied",
         }

@@ -41,6 +41,7 @@ impl Failure {
                 Refusal::Expired => CallError::Timeout,
                 Refusal::Full => CallError::Full,
                 Refusal::NotFound => CallError::NotFound,
+                Refusal::KeyTooLong => CallError::KeyTooLong,
                 Refusal::Busy => CallError::Busy,
                 Refusal::Denied(why) => CallError::Denied(why),
                 Refusal::UnknownMessage => CallError::UnknownMessage { actor, method },

@@ -95,6 +95,7 @@ pub(crate) fn describe(refused: &Refused) -> String {
             Refusal::Busy => "the node is overloaded".to_owned(),
             Refusal::Denied(_) => "the credential of its sender does not allow it".to_owned(),
             Refusal::NotFound => "the actor was not created".to_owned(),
+            Refusal::KeyTooLong => "the actor's key is too long".to_owned(),
             Refusal::Full => "the actor's mailbox is full".to_owned(),
             Refusal::UnknownMessage => {
                 "the actor has no such message: its node runs another version".to_owned()
@@ -160,7 +161,7 @@ fn refusal_code(refusal: &Refusal) -> (u32, u64, String) {
     let code = match refusal {
         Refusal::UnknownMessage => refusal::UNKNOWN_MESSAGE,
         Refusal::SchemaMismatch => refusal::SCHEMA_MISMATCH,
-        Refusal::Malformed => refusal::MALFORMED,
+        Refusal::Malformed | Refusal::KeyTooLong => refusal::MALFORMED,
         Refusal::Full => refusal::FULL,
         Refusal::Busy => return (refusal::FULL, BUSY, String::new()),
         Refusal::Denied(why) => return (refusal::DENIED, 0, why.to_string()),

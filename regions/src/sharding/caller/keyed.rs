@@ -15,7 +15,6 @@ use tokio::runtime::Handle;
 use crate::id::shard_of;
 use crate::persistence::is_sealed;
 use crate::sharding::caller::records::NamedRecords;
-use crate::sharding::keyed::too_long;
 use crate::sharding::shard::{KEY_BYTES_MAX, KeyAddress, Shard};
 
 use super::key_lookup::key_redirector;
@@ -208,7 +207,7 @@ impl KeyedName {
     pub(crate) fn find<A: Actor>(&self, key: &str) -> Redirector<A> {
         // A sealed key is longer than the key that it stands for.
         if key.len() > KEY_BYTES_MAX * (1 + usize::from(is_sealed(key))) {
-            return failing(&too_long(key));
+            return ActorRef::located_by(|it: Redirector<A>| it.refuse_long_key()).0;
         }
         let mut known = self.known[shard_of(key)].lock();
         known.get(key, Instant::now(), || self.redirector(key))

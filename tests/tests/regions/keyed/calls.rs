@@ -205,7 +205,9 @@ fn calls_hear_why_an_actor_does_not_start() {
             .expect("it starts");
         site.settle().await.expect("it settles");
         for cluster in site.nodes() {
-            let long = "k".repeat(1_025);
+            let long = cluster.keyed(CARTS).get(&"k".repeat(1_025));
+            assert_eq!(long.changes().await, Err(CallError::KeyTooLong));
+            assert_eq!(long.changes().once("k").await, Err(CallError::KeyTooLong));
             for (key, expected) in [
                 ("refused", "no such customer"),
                 ("panic", "no such customer"),
@@ -213,7 +215,6 @@ fn calls_hear_why_an_actor_does_not_start() {
                     "spec-panic",
                     "the function that makes its spec has panicked",
                 ),
-                (&long, "its key has 1025 bytes; the longest key has 1024"),
             ] {
                 let error = cluster.keyed(CARTS).get(key).changes().await;
                 let Err(CallError::Exited(reason)) = &error else {

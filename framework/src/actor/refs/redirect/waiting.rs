@@ -52,6 +52,7 @@ fn error_of(refusal: Refusal) -> CallError {
     match refusal {
         Refusal::Exited(reason) => CallError::Exited(reason),
         Refusal::Denied(why) => CallError::Denied(why),
+        Refusal::KeyTooLong => CallError::KeyTooLong,
         _ => CallError::Busy,
     }
 }
