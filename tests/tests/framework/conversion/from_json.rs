@@ -340,7 +340,7 @@ fn input_beyond_the_limits_is_refused() {
         (
             "json",
             r#"{"\u0024serde_json::private::RawValue":"[[]]"}"#.to_owned(),
-            "RawValue",
+            "begins with",
         ),
         (
             "json",
