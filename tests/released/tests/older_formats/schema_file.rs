@@ -8,7 +8,9 @@ const FILE: &str = include_str!("../../data/schema_file/quorate.schema");
 fn the_file_passes_the_check_and_an_update_keeps_its_lines() {
     let report = check().compare(FILE);
     assert!(report.errors.is_empty(), "{report}");
-    assert!(report.missing.is_empty(), "{report}");
+    // The replies of these methods have a `SaveError`, which has gained variants.
+    let methods = ["post", "receive", "strike"].map(|it| format!("method released::Ledger.{it}"));
+    assert_eq!(report.missing, methods, "{report}");
     assert!(FILE.lines().all(|it| report.updated.contains(it)));
     assert!(report.updated.contains("\nname "), "{}", report.updated);
 }
