@@ -17,7 +17,7 @@ pub(super) struct RouteMetrics {
     /// The path as the program has listed it, so that no client can add a series.
     route: Label,
     method: Label,
-    /// These are looked up at their first use, so that a route without requests has no series.
+    /// The handles are looked up at their first use, so that an unused route has no series.
     successes: OnceLock<Counter>,
     durations: OnceLock<Histogram>,
 }

@@ -43,8 +43,8 @@ pub(crate) const SHORT_WAIT: Duration = Duration::from_millis(750);
 /// The longest queue that [`SHORT_WAIT`] does not limit, so that a slow handler can have several
 /// callers.
 const FEW_CALLS: usize = 32;
-/// Before the first period has ended, at least this many calls count as departed, so that one slow
-/// handler does not set the pace.
+/// The fewest departures by which the time of an unfinished first period is divided, so that one
+/// slow handler does not set the pace.
 const EARLY_DEPARTURES: u32 = 8;
 /// A queue is overloaded when more than one in this many calls is refused or expires.
 const CALLS_A_MISS: u32 = 32;

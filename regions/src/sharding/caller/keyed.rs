@@ -143,7 +143,7 @@ impl<A: Actor> KeyedActors<A> {
     /// The first call starts the actor, on the node that holds the key's shard, and waits for that
     /// within its deadline. If the start fails, the calls that wait for it end in
     /// [`CallError::Exited`] with the reason, and the next call tries again. Calls of a key with
-    /// more than 1,024 bytes always fail in this way.
+    /// more than 1,024 bytes fail with [`CallError::KeyTooLong`].
     ///
     /// A name with `places` needs [`at`](Self::at) first, unless it has `unplaced = true`.
     ///

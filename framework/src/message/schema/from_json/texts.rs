@@ -85,8 +85,8 @@ pub(super) fn bytes(json: Token<'_>) -> Read {
     bytes.ok_or_else(|| JsonError::must_be("a string in base64"))
 }
 
-/// Reads a value of the type that has the name `word` in a schema. Takes nothing, and returns
-/// `None`, if that type has no special text.
+/// Reads a value of the type that has the name `word` in a schema. Returns `None` if that type has
+/// no special text, and then leaves the value in `json`.
 pub(super) fn stored_form(word: &str, json: &mut Tokens<'_>) -> Option<Read> {
     let (parse, expected): (Parse, _) = match word {
         "ipv4" => (|it| it.parse().ok().map(ipv4), "an IPv4 address"),

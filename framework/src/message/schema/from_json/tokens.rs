@@ -9,8 +9,8 @@ use serde::de::IgnoredAny;
 use super::JsonError;
 use crate::runtime::text::without_bom;
 
-/// The rest of a valid text. It begins with a value, a key or a closing bracket, because commas and
-/// colons are skipped like white space.
+/// The unread part of valid JSON. This part begins with a value, a key or a closing bracket,
+/// because commas and colons are skipped like white space.
 #[derive(Clone, Copy)]
 pub(super) struct Tokens<'a>(&'a str);
 
@@ -28,7 +28,7 @@ impl<'a> Tokens<'a> {
         Ok(Self(text.trim_ascii_start()))
     }
 
-    /// Takes a bracket or a word, if that comes next.
+    /// Skips this bracket or word if it comes next, and returns whether it did.
     #[inline]
     pub(super) fn take(&mut self, symbol: &str) -> bool {
         let is_next = self.0.starts_with(symbol);
