@@ -23,7 +23,7 @@ use crate::three_regions::work::{KEYS, keys_since};
 
 /// How often the holder's process is killed alone.
 const CRASHES: usize = if HAS_GUARDS { 5 } else { 2 };
-/// The deadline of a call during the hand-off. So only a call that was lost can fail.
+/// The deadline of a call during the hand-off. So no call fails for lack of time.
 const PATIENT_DEADLINE_MS: u64 = 60_000;
 /// The pause after a refused hand-off, or after a write that the ledger did not answer.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -92,6 +92,8 @@ pub(super) async fn restart_the_region(testbed: &mut Testbed) -> Result<(), Brok
 pub(super) async fn hand_off_home(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     testbed.timeline.heading("A planned hand-off home.");
     set_deadline(testbed, PATIENT_DEADLINE_MS).await?;
+    // Calls that missed the short deadline may have begun an overload, which ends a second later.
+    testbed.watch(QUIET).await?;
     let before = takeover::holder(testbed)?;
     testbed.observed.interesting = vec![before.node.clone(), OPERATOR.to_owned()];
     let (before, asked_ns) = ask_for_hand_off(testbed, before).await?;
