@@ -205,13 +205,18 @@ impl EncodedMessage {
     pub fn of<M: Method>(message: Request<'_, M>) -> Self {
         let (to, method, _) = message.into_parts();
         let no_name = || {
-            if let To::Redirected(target) = &to.to
-                && let Some(Refusal::Exited(ExitReason::Error(why))) = target.failure()
-            {
-                return why.to_string();
+            let failure = match &to.to {
+                To::Redirected(target) => target.failure(),
+                _ => None,
+            };
+            match failure {
+                Some(Refusal::Exited(ExitReason::Error(why))) => why.to_string(),
+                Some(Refusal::KeyTooLong) => {
+                    "the key of its receiver has more than 1,024 bytes".to_owned()
+                }
+                _ => "its receiver is no singleton, keyed actor or child that this node has registered"
+                    .to_owned(),
             }
-            "the key of its receiver is too long, or that receiver is no singleton, keyed actor or child that this node has registered"
-                .to_owned()
         };
         let parts = Named::of(to).ok_or_else(no_name).and_then(|(to, _)| {
             let message = SavedMessage::of(&method, Form::Saved).map_err(|it| it.to_string())?;

@@ -173,10 +173,16 @@ impl<A: Actor> KeyedActors<A> {
 /// Returns the redirector of a ref whose calls end in [`CallError::Exited`] with this reason.
 pub(crate) fn failing<A: Actor>(why: &str) -> Redirector<A> {
     let why = ExitReason::error(why);
-    let again = why.clone();
-    let (redirector, _) = ActorRef::located_by(move |it: Redirector<A>| it.fail(again.clone()));
-    // Set the reason right away, because a durable send reads it without making a call.
-    redirector.fail(why);
+    ended_by(move |it| it.fail(why.clone()))
+}
+
+/// Returns a redirector whose calls all get the failure that `end` sets.
+fn ended_by<A: Actor>(
+    end: impl Fn(Redirector<A>) + Clone + Send + Sync + 'static,
+) -> Redirector<A> {
+    let (redirector, _) = ActorRef::located_by(end.clone());
+    // Set the failure right away, because a durable send reads it without making a call.
+    end(redirector.clone());
     redirector
 }
 
@@ -207,7 +213,7 @@ impl KeyedName {
     pub(crate) fn find<A: Actor>(&self, key: &str) -> Redirector<A> {
         // A sealed key is longer than the key that it stands for.
         if key.len() > KEY_BYTES_MAX * (1 + usize::from(is_sealed(key))) {
-            return ActorRef::located_by(|it: Redirector<A>| it.refuse_long_key()).0;
+            return ended_by(|it| it.refuse_long_key());
         }
         let mut known = self.known[shard_of(key)].lock();
         known.get(key, Instant::now(), || self.redirector(key))

@@ -205,9 +205,6 @@ fn calls_hear_why_an_actor_does_not_start() {
             .expect("it starts");
         site.settle().await.expect("it settles");
         for cluster in site.nodes() {
-            let long = cluster.keyed(CARTS).get(&"k".repeat(1_025));
-            assert_eq!(long.changes().await, Err(CallError::KeyTooLong));
-            assert_eq!(long.changes().once("k").await, Err(CallError::KeyTooLong));
             for (key, expected) in [
                 ("refused", "no such customer"),
                 ("panic", "no such customer"),

@@ -2,6 +2,7 @@
 
 pub mod calls;
 mod hot_key;
+mod long_keys;
 mod open_work;
 pub mod records;
 mod reminder_periods;
