@@ -14,26 +14,19 @@ pub async fn charge(billing: ActorRef<Billing>, order: u64, timeout: Duration) -
     match billing.charge(order, CENTS).timeout(timeout).await {
         Ok(Ok(receipt)) => answered(receipt),
         Ok(Err(declined)) => Outcome::Failed(format!("{declined:?}")),
-        Err(error) => failed(error),
+        Err(error) => Outcome::Failed(error.to_string()),
     }
 }
 
 /// Pays at the till of the caller's region.
 pub async fn pay(till: ActorRef<Till>, timeout: Duration) -> Outcome {
     let answer = till.charge(CENTS).timeout(timeout).await;
-    answer.map_or_else(failed, answered)
+    answer.map_or_else(|error| Outcome::Failed(error.to_string()), answered)
 }
 
 fn answered(receipt: Receipt) -> Outcome {
     Outcome::Answered {
         epoch: receipt.epoch,
         node: receipt.node,
-    }
-}
-
-fn failed(error: CallError) -> Outcome {
-    match error {
-        CallError::Busy => Outcome::Busy,
-        other => Outcome::Failed(other.to_string()),
     }
 }

@@ -52,7 +52,7 @@ impl<'a> ObservedCalls<'a> {
     pub(super) fn answerers(self) -> BTreeSet<&'a str> {
         let node = |call: &'a Call| match &call.outcome {
             Outcome::Answered { node, .. } => Some(node.as_str()),
-            Outcome::Busy | Outcome::Failed(_) => None,
+            Outcome::Failed(_) => None,
         };
         self.0.iter().filter_map(node).collect()
     }
@@ -61,8 +61,8 @@ impl<'a> ObservedCalls<'a> {
     pub(super) fn failures(self, from_ns: u64, to_ns: u64) -> Reasons {
         let mut reasons = Reasons::new();
         for call in self.ended(from_ns, to_ns) {
-            if let Some(why) = call.outcome.failure() {
-                *reasons.entry(why.to_owned()).or_default() += 1;
+            if let Outcome::Failed(why) = &call.outcome {
+                *reasons.entry(why.clone()).or_default() += 1;
             }
         }
         reasons
@@ -70,8 +70,10 @@ impl<'a> ObservedCalls<'a> {
 
     /// The times at which calls failed for this reason.
     pub(super) fn failed_with(self, why: &str, from_ns: u64, to_ns: u64) -> Vec<u64> {
+        let failed =
+            |call: &&Call| matches!(&call.outcome, Outcome::Failed(reason) if reason == why);
         self.ended(from_ns, to_ns)
-            .filter(|call| call.outcome.failure() == Some(why))
+            .filter(failed)
             .map(|call| call.done_ns)
             .collect()
     }
@@ -103,7 +105,7 @@ impl<'a> ObservedCalls<'a> {
 fn epoch(call: &Call) -> Option<u64> {
     match call.outcome {
         Outcome::Answered { epoch, .. } => Some(epoch),
-        Outcome::Busy | Outcome::Failed(_) => None,
+        Outcome::Failed(_) => None,
     }
 }
 

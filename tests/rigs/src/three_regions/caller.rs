@@ -15,6 +15,10 @@ use crate::testbed::stdio::Reports;
 
 /// The bound on calls in flight: twice as many as the longest deadline needs.
 const IN_FLIGHT_MAX: usize = 512;
+/// The deadline of a call during the hand-off. So only a call that was lost can fail.
+pub(super) const PATIENT_DEADLINE_MS: u64 = 60_000;
+/// The bound on calls with that deadline. More would overload `billing` on a slow machine.
+const PATIENT_CALLS_MAX: usize = 8;
 
 /// Settings that the driver can change while the calls go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +54,12 @@ pub(super) async fn call_repeatedly<One: Future<Output = Outcome> + Send + 'stat
         if !calling {
             break;
         }
-        if calls.len() < IN_FLIGHT_MAX {
+        let calls_max = if deadline == Duration::from_millis(PATIENT_DEADLINE_MS) {
+            PATIENT_CALLS_MAX
+        } else {
+            IN_FLIGHT_MAX
+        };
+        if calls.len() < calls_max {
             calls.spawn(report(seq, one(seq, deadline), line, lines.clone()));
             seq += 1;
         }

@@ -32,21 +32,8 @@ pub enum Outcome {
         /// The node of that instance.
         node: String,
     },
-    /// It was refused, because the actor gets more calls than it can answer.
-    Busy,
-    /// It failed for another reason.
+    /// It failed, for this reason.
     Failed(String),
-}
-
-impl Outcome {
-    /// Returns why the call has no answer.
-    pub fn failure(&self) -> Option<&str> {
-        match self {
-            Self::Answered { .. } => None,
-            Self::Busy => Some("the actor is overloaded"),
-            Self::Failed(why) => Some(why),
-        }
-    }
 }
 
 /// The answers that came under one epoch.
@@ -67,8 +54,8 @@ pub struct HolderAnswers {
 pub struct CallLog {
     totals: Calls,
     holders: BTreeMap<u64, HolderAnswers>,
-    /// The calls that have no answer.
-    failures: Vec<Call>,
+    /// Failed calls: the times at which they were made and ended, and their errors.
+    failures: Vec<(u64, u64, String)>,
     /// Calls that ended before an earlier one: their number, and when they were made. Bounded by
     /// the calls in flight.
     ahead: BTreeMap<u64, u64>,
@@ -87,16 +74,16 @@ impl CallLog {
             self.ended_below += 1;
             self.ended_sent_ns = Some(sent_ns);
         }
-        match &call.outcome {
+        match call.outcome {
             Outcome::Answered { epoch, node } => {
                 self.totals.ok += 1;
                 let took_ms = call.done_ns.saturating_sub(call.sent_ns) / 1_000_000;
                 self.totals.max_ms = self.totals.max_ms.max(took_ms);
-                self.answer(*epoch, node, call.done_ns);
+                self.answer(epoch, &node, call.done_ns);
             }
-            Outcome::Busy | Outcome::Failed(_) => {
+            Outcome::Failed(error) => {
                 self.totals.failed += 1;
-                self.failures.push(call);
+                self.failures.push((call.sent_ns, call.done_ns, error));
             }
         }
     }
@@ -154,15 +141,15 @@ impl CallLog {
 
     /// Counts the calls that failed after `from_ns` and were made before `to_ns`.
     pub fn failed_between(&self, from_ns: u64, to_ns: u64) -> u64 {
-        self.failures_between(from_ns, to_ns).count() as u64
+        self.errors_between(from_ns, to_ns).count() as u64
     }
 
-    /// Returns the outcomes of the calls that [`failed_between`](Self::failed_between) counts.
-    pub fn failures_between(&self, from_ns: u64, to_ns: u64) -> impl Iterator<Item = &Outcome> {
+    /// Returns the errors of the calls that [`failed_between`](Self::failed_between) counts.
+    pub fn errors_between(&self, from_ns: u64, to_ns: u64) -> impl Iterator<Item = &str> {
         self.failures
             .iter()
-            .filter(move |call| call.done_ns >= from_ns && call.sent_ns <= to_ns)
-            .map(|call| &call.outcome)
+            .filter(move |(sent_ns, done_ns, _)| *done_ns >= from_ns && *sent_ns <= to_ns)
+            .map(|(.., error)| error.as_str())
     }
 
     /// Returns whether all calls made up to `at_ns` have ended, and a later one too.
@@ -172,7 +159,7 @@ impl CallLog {
 
     /// The reason of the last failed call.
     pub fn last_error(&self) -> Option<&str> {
-        self.failures.last()?.outcome.failure()
+        self.failures.last().map(|(.., error)| error.as_str())
     }
 
     /// Describes an answer that a singleton cannot give: an older epoch after a newer one, or two
@@ -251,8 +238,7 @@ mod tests {
         ]);
         assert_eq!(log.failed_between(450 * MS, 1000 * MS), 3);
         assert_eq!(log.failed_between(600 * MS, 999 * MS), 1);
-        let failures = log.failures_between(600 * MS, 999 * MS);
-        assert!(failures.map(Outcome::failure).eq([Some("timeout")]));
+        assert!(log.errors_between(600 * MS, 999 * MS).eq(["timeout"]));
         assert_eq!(log.failed_between(2000 * MS, 3000 * MS), 0);
     }
 

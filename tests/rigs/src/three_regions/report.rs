@@ -120,7 +120,6 @@ pub struct HandOff {
     /// The region of the new holder.
     pub region_after: String,
     /// Calls that failed after the request and were made before the first answer of the new holder.
-    /// `Busy` does not count, because a slow machine refuses calls without a hand-off too.
     pub calls_failed: u64,
     /// The error of the first of those calls. It is left out if none has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -12,6 +12,7 @@ use super::takeover;
 use super::testbed::Testbed;
 use crate::testbed::clock::{ms_between, now_ns};
 use crate::testbed::process::{HAS_GUARDS, Process};
+use crate::three_regions::caller::PATIENT_DEADLINE_MS;
 use crate::three_regions::layout::{CALLER, LEASE_SECS, OPERATOR, REGIONS, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::{Holder, Order};
@@ -23,8 +24,6 @@ use crate::three_regions::work::{KEYS, keys_since};
 
 /// How often the holder's process is killed alone.
 const CRASHES: usize = if HAS_GUARDS { 5 } else { 2 };
-/// The deadline of a call during the hand-off. So no call fails for lack of time.
-const PATIENT_DEADLINE_MS: u64 = 60_000;
 /// The pause after a refused hand-off, or after a write that the ledger did not answer.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 

@@ -2,7 +2,7 @@
 
 use super::testbed::Testbed;
 use crate::testbed::clock::{ms_between, now_ns};
-use crate::three_regions::calls::{HolderAnswers, Outcome};
+use crate::three_regions::calls::HolderAnswers;
 use crate::three_regions::layout::{Layout, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::Holder;
@@ -82,25 +82,18 @@ pub(super) async fn hand_off(
         .calls
         .holder(before.epoch)
         .map_or(asked_ns, |holder| holder.last_ns);
-    let failures = testbed.reported.calls.failures_between(asked_ns, first_ns);
-    let (busy, failed): (Vec<&Outcome>, Vec<_>) = failures.partition(|it| **it == Outcome::Busy);
-    let first_error = failed.first().and_then(|it| it.failure());
+    let calls = &testbed.reported.calls;
+    let first_error = calls.errors_between(asked_ns, first_ns).next();
     let step = HandOff {
         unavailable_ms: ms_between(last_ns, first_ns),
         epoch_before: before.epoch,
         epoch_after: after.epoch,
         region_before: before.region.clone(),
         region_after: after.region.clone(),
-        calls_failed: failed.len() as u64,
+        calls_failed: calls.failed_between(asked_ns, first_ns),
         first_error: first_error.map(str::to_owned),
     };
     tell(testbed, &after, step.unavailable_ms, step.calls_failed);
-    if !busy.is_empty() {
-        testbed.timeline.say(format_args!(
-            "refused as `Busy`: {}; {SINGLETON} is overloaded on this machine, which breaks no promise",
-            busy.len()
-        ));
-    }
     testbed.observed.hand_offs.push(step);
     testbed.observed.interesting.push(after.node);
     Ok(())
