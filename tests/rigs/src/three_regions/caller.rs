@@ -13,12 +13,8 @@ use crate::testbed::clock::now_ns;
 use crate::testbed::protocol::Output;
 use crate::testbed::stdio::Reports;
 
-/// The bound on calls in flight: twice as many as the longest deadline needs.
-const IN_FLIGHT_MAX: usize = 512;
-/// The deadline of a call during the hand-off. So only a call that was lost can fail.
-pub(super) const PATIENT_DEADLINE_MS: u64 = 60_000;
-/// The bound on calls with that deadline. More would overload `billing` on a slow machine.
-const PATIENT_CALLS_MAX: usize = 8;
+/// The usual bound on calls in flight: twice as many as the longest deadline needs.
+pub(super) const IN_FLIGHT_MAX: usize = 512;
 
 /// Settings that the driver can change while the calls go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +23,8 @@ pub struct CallerSettings {
     pub every: Duration,
     /// The deadline of each call.
     pub deadline: Duration,
+    /// The bound on calls in flight.
+    pub calls_max: usize,
     /// Whether to make more calls.
     pub calling: bool,
 }
@@ -49,16 +47,14 @@ pub(super) async fn call_repeatedly<One: Future<Output = Outcome> + Send + 'stat
             changed = settings.changed() => if changed.is_err() { break },
         }
         let CallerSettings {
-            deadline, calling, ..
+            deadline,
+            calls_max,
+            calling,
+            ..
         } = *settings.borrow_and_update();
         if !calling {
             break;
         }
-        let calls_max = if deadline == Duration::from_millis(PATIENT_DEADLINE_MS) {
-            PATIENT_CALLS_MAX
-        } else {
-            IN_FLIGHT_MAX
-        };
         if calls.len() < calls_max {
             calls.spawn(report(seq, one(seq, deadline), line, lines.clone()));
             seq += 1;

@@ -9,7 +9,7 @@ use quorate_regions::operating::{HandOffTarget, Status};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
-use super::caller::{CallerSettings, call_repeatedly};
+use super::caller::{CallerSettings, IN_FLIGHT_MAX, call_repeatedly};
 use super::calls::Outcome;
 use super::layout::{CALLER, SINGLETON};
 use super::protocol::{Holder, Line, Order};
@@ -50,6 +50,7 @@ impl DriverLink {
             settings: watch::Sender::new(CallerSettings {
                 every,
                 deadline: DEADLINE,
+                calls_max: IN_FLIGHT_MAX,
                 calling: true,
             }),
             terminated: signal(SignalKind::terminate())?,
@@ -101,9 +102,11 @@ impl DriverLink {
                         .map_or_else(String::new, |status| describe(&status)),
                 ),
                 Order::HandOff => Line::HandOff(hand_off(cluster).await),
-                Order::Deadline(ms) => {
-                    self.settings
-                        .send_modify(|settings| settings.deadline = Duration::from_millis(ms));
+                Order::Deadline { ms, calls_max } => {
+                    self.settings.send_modify(|settings| {
+                        settings.deadline = Duration::from_millis(ms);
+                        settings.calls_max = calls_max;
+                    });
                     Line::DeadlineSet(ms)
                 }
                 Order::EndCalls => {

@@ -12,8 +12,13 @@ pub enum Order {
     Status,
     /// Asks to hand the singleton to its home region: [`Line::HandOff`].
     HandOff,
-    /// Sets the deadline of calls, in milliseconds: [`Line::DeadlineSet`].
-    Deadline(u64),
+    /// Sets the deadline of calls: [`Line::DeadlineSet`].
+    Deadline {
+        /// The deadline in milliseconds.
+        ms: u64,
+        /// The bound on calls in flight.
+        calls_max: usize,
+    },
     /// Ends the calls: [`Line::CallsEnded`] follows when the last one has ended.
     EndCalls,
     /// Leaves the cluster and exits.
@@ -85,7 +90,10 @@ mod tests {
         for order in [
             Order::Status,
             Order::HandOff,
-            Order::Deadline(500),
+            Order::Deadline {
+                ms: 500,
+                calls_max: 8,
+            },
             Order::EndCalls,
             Order::Leave,
         ] {

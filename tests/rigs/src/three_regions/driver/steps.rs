@@ -12,7 +12,7 @@ use super::takeover;
 use super::testbed::Testbed;
 use crate::testbed::clock::{ms_between, now_ns};
 use crate::testbed::process::{HAS_GUARDS, Process};
-use crate::three_regions::caller::PATIENT_DEADLINE_MS;
+use crate::three_regions::caller::IN_FLIGHT_MAX;
 use crate::three_regions::layout::{CALLER, LEASE_SECS, OPERATOR, REGIONS, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::{Holder, Order};
@@ -22,6 +22,10 @@ use crate::three_regions::timeline::{Grouped, Millis};
 use crate::three_regions::times::median;
 use crate::three_regions::work::{KEYS, keys_since};
 
+/// The deadline of a call during the hand-off. So only a call that was lost can fail.
+const PATIENT_DEADLINE_MS: u64 = 60_000;
+/// The bound on calls with that deadline. More would overload `billing` on a slow machine.
+const PATIENT_CALLS_MAX: usize = 8;
 /// How often the holder's process is killed alone.
 const CRASHES: usize = if HAS_GUARDS { 5 } else { 2 };
 /// The pause after a refused hand-off, or after a write that the ledger did not answer.
@@ -90,7 +94,7 @@ pub(super) async fn restart_the_region(testbed: &mut Testbed) -> Result<(), Brok
 
 pub(super) async fn hand_off_home(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     testbed.timeline.heading("A planned hand-off home.");
-    set_deadline(testbed, PATIENT_DEADLINE_MS).await?;
+    limit_calls(testbed, PATIENT_DEADLINE_MS, PATIENT_CALLS_MAX).await?;
     // Calls that missed the short deadline may have begun an overload, which ends a second later.
     testbed.watch(QUIET).await?;
     let before = takeover::holder(testbed)?;
@@ -156,7 +160,17 @@ async fn ask_for_hand_off(
 }
 
 pub(crate) async fn set_deadline(testbed: &mut Testbed, ms: u64) -> Result<(), BrokenPromise> {
-    testbed.send(CALLER, Order::Deadline(ms)).await?;
+    limit_calls(testbed, ms, IN_FLIGHT_MAX).await
+}
+
+async fn limit_calls(
+    testbed: &mut Testbed,
+    ms: u64,
+    calls_max: usize,
+) -> Result<(), BrokenPromise> {
+    testbed
+        .send(CALLER, Order::Deadline { ms, calls_max })
+        .await?;
     let set = |testbed: &Testbed| testbed.reported.deadline_ms == ms;
     testbed
         .wait_for("calls", "the caller's new deadline", set)
