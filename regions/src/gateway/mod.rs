@@ -68,11 +68,12 @@
 // - `operation`: one route as the program has listed it, and its mistakes.
 // - `target`: the user and the actor of a request.
 // - `route`: takes a request to its handler. `problem` has the error responses.
-// - `memory`: the bound on decoded requests; `metrics` counts the answers.
+// - `body` reads a POST, and `memory` bounds the large ones; `metrics` counts the answers.
 // - `events`: streams and subscriptions as server-sent events; `write_timeout` drops their client
 //   if it stops reading.
 // - `upgrade`: the requests beside nodes of the previous release.
 // - `openapi`: the document; `components` has the JSON Schemas of its types.
+mod body;
 mod builder;
 mod components;
 mod events;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::RequestExt as _;
 use axum::body::Bytes;
-use axum::extract::{FromRequest as _, Query, RawPathParams, Request};
+use axum::extract::{Query, RawPathParams, Request};
 use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
 use percent_encoding::percent_decode_str;
@@ -16,13 +16,13 @@ use quorate::streams::Position;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::events;
 use super::memory::MemoryBudget;
 use super::metrics::RouteMetrics;
 use super::operation::{Operation, OperationKind, RouteAnswer};
 use super::problem::{Handled, HttpProblem, LoggedRoute, with_media_type};
 use super::target::RouteUser;
 use super::upgrade::NodeFormat;
+use super::{body, events};
 use crate::json_reply::{CallEnd, ReplyForm};
 use crate::node::Stopping;
 
@@ -96,12 +96,15 @@ impl Route {
             Some(_) => self.uncompared(&mut request).await,
             None => SuppliedArguments::default(),
         };
-        let (json, after) = if self.operation.kind.is_get() {
-            self.read_query(&request)?
+        let (json, after, body_memory) = if self.operation.kind.is_get() {
+            let (json, after) = self.read_query(&request)?;
+            (json, after, None)
         } else {
-            (read_body(request).await?, Position::NOW)
+            let (json, memory) = body::read(request, &self.memory).await?;
+            (json, Position::NOW, memory)
         };
-        let memory = self.memory.reserve(&json).await?;
+        let memory = self.memory.reserve_decoded(&json).await?;
+        drop(body_memory);
         let supplied = self.operation.supplied.iter().map(|it| {
             let archive = (it.value)(&*user.extracted).map_err(|it| it.to_string())?;
             let json = it.layout.json_as(archive.as_bytes(), JsonStyle::default());
@@ -220,32 +223,6 @@ impl Route {
 
 pub(super) fn respond(end: CallEnd) -> RouteAnswer {
     Ok(with_media_type(end.into_answer()?, "application/json"))
-}
-
-/// Reads the body of a POST. An empty one stands for no arguments.
-async fn read_body(request: Request) -> Result<Bytes, HttpProblem> {
-    // This prevents cross-site request forgery: a browser sends this media type to another site
-    // only after a CORS preflight.
-    let media_type = request.headers().get(header::CONTENT_TYPE);
-    let media_type = media_type.and_then(|it| it.to_str().ok()?.split(';').next());
-    if !media_type.is_some_and(|it| it.trim().eq_ignore_ascii_case("application/json")) {
-        let why = "each POST needs the header `Content-Type: application/json`";
-        return Err(HttpProblem::new(
-            415,
-            "unsupported_media_type",
-            Handled::No,
-            why,
-        ));
-    }
-    match Bytes::from_request(request, &()).await {
-        Ok(body) if body.is_empty() => Ok(Bytes::from_static(b"{}")),
-        Ok(body) => Ok(body),
-        Err(error) if error.status() == 413 => {
-            let why = "the body is too large; send it in parts";
-            Err(HttpProblem::new(413, "too_large", Handled::No, why))
-        }
-        Err(error) => Err(HttpProblem::invalid_input(error.body_text())),
-    }
 }
 
 /// Removes the quotes and escapes of an RFC 9651 string. An unquoted value is returned unchanged.
