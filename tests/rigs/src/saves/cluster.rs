@@ -9,9 +9,10 @@ use quorate_regions::Client;
 use quorate_regions::config::{ConfigBuilder, Setting};
 use quorate_regions::prelude::*;
 
-use super::cost::{Servers, call_all};
+use super::cost::call_all;
 use super::flood::Tallies;
 use super::node::{CARTS, Cart};
+use super::usage::Servers;
 use crate::Outcome;
 use crate::testbed::ports::Ports;
 use crate::testbed::process::this_program;
@@ -26,7 +27,8 @@ const SPREADING: Duration = Duration::from_secs(8);
 #[derive(Clone, Copy)]
 pub(super) struct Layout<'a> {
     pub(super) name: &'a str,
-    /// The variant of the nodes' program: `plain`, `indexed`, `workflows` or `wallets`.
+    /// The variant of the nodes' program: `plain`, `indexed`, `tables`, `saving`, `workflows` or
+    /// `wallets`.
     pub(super) program: &'a str,
     pub(super) regions: usize,
     /// The voters of each region.
@@ -187,8 +189,13 @@ impl RunningCluster {
     /// Starts the only node again, with an index of its carts.
     pub(super) async fn restart_with_index(&mut self) -> Outcome {
         self.stop().await?;
+        self.start_only_node("indexed").await
+    }
+
+    /// Starts the only node with this variant of the program, and waits until it is ready.
+    pub(super) async fn start_only_node(&mut self, program: &str) -> Outcome {
         let (file, mut command) = (self.dir.join("n0.toml"), this_program(&[])?);
-        let command = command.arg("node").arg(&file).arg("indexed");
+        let command = command.arg("node").arg(&file).arg(program);
         self.testbed
             .spawn(0, command, Some(file.with_extension("log")))?;
         self.testbed.until_ready(0..1).await

@@ -1,39 +1,52 @@
-//! Callers that each wait for their last call, and the cost of their saves for the servers.
+//! Callers that each wait for their last call, and the cost of their calls for the servers.
 
-use std::fs;
-use std::path::PathBuf;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
-use tokio::time::sleep;
 
+use super::usage::Servers;
 use crate::Outcome;
-use crate::figures::{Grouped, figure, whole};
+use crate::figures::{Grouped, figure, time, whole};
 
 pub(super) const KEYS: u64 = 20_000;
 pub(super) const VALUE_BYTES: usize = 500;
-/// The number of saves in each measurement.
-pub(super) const SAVES: u64 = 5 * KEYS;
-const CALLERS: [u64; 2] = [64, 1_000];
-/// The unit of the processor times in `/proc`.
-const TICK_MICROS: f64 = 10_000.0;
+pub(super) const MANY_CALLERS: Load = Load {
+    callers: 64,
+    calls: 5 * KEYS,
+};
+/// The loads with the most callers come first. They give a log the size that it keeps.
+pub(super) const ALL_LOADS: &[Load] = &[
+    Load {
+        callers: 1_000,
+        calls: 5 * KEYS,
+    },
+    MANY_CALLERS,
+    Load {
+        callers: 8,
+        calls: 2 * KEYS,
+    },
+    Load {
+        callers: 1,
+        calls: KEYS,
+    },
+];
+pub(super) const HEAVY_LOADS: &[Load] = ALL_LOADS.split_at(2).0;
 
-/// The processes whose work counts.
-pub(super) enum Servers {
-    Processes(Vec<i32>),
-    /// All processes of this name, and their children that have ended.
-    Named(&'static str),
-    /// The same for the processes with this working directory.
-    In(PathBuf),
+/// One measurement.
+#[derive(Clone, Copy)]
+pub(super) struct Load {
+    pub(super) callers: u64,
+    pub(super) calls: u64,
 }
 
 /// The costs of a save for some servers.
 pub(super) struct Costs {
     pub(super) name: String,
-    /// The microseconds of processor time, with each number of [`CALLERS`].
-    pub(super) micros: Vec<f64>,
+    /// The microseconds of processor time, by the number of callers.
+    pub(super) micros: BTreeMap<u64, f64>,
 }
 
 impl Costs {
@@ -41,6 +54,7 @@ impl Costs {
     pub(super) async fn measure<F>(
         name: &str,
         servers: &Servers,
+        loads: &[Load],
         save: impl Fn(u64, Vec<u8>) -> F + Clone + Send + 'static,
     ) -> Outcome<Self>
     where
@@ -48,122 +62,107 @@ impl Costs {
     {
         let save = move |number| save(number % KEYS, value(number));
         call_all(KEYS, 1_000, save.clone()).await?;
-        let (name, mut micros) = (name.to_owned(), Vec::new());
-        // Each save has a new number, because an actor does not write an equal state again.
-        for (round, callers) in (1..).zip(CALLERS) {
+        let (name, mut micros, mut first) = (name.to_owned(), BTreeMap::new(), KEYS);
+        for load in loads {
+            // Each save has a new number, because an actor does not write an equal state again.
             let save = save.clone();
-            let saves = call_all(SAVES, callers, move |number| save(round * SAVES + number));
-            micros.push(servers.cost(&name, callers, saves).await?);
+            let saves = load.run(move |number| save(first + number));
+            micros.insert(load.callers, load.print_cost(&name, servers, saves).await?);
+            first += load.calls;
         }
         Ok(Self { name, micros })
     }
 
     pub(super) fn print_ratio(&self, other: &Self) {
         let row = format!("{} … relative to {}", self.name, other.name);
-        for ((own, other), callers) in self.micros.iter().zip(&other.micros).zip(CALLERS) {
-            figure(&row, column(callers), format!("{:.2}", own / other));
+        for (callers, other) in &other.micros {
+            let ratio = self.micros[callers] / other;
+            figure(&row, column(*callers), format!("{ratio:.2}"));
         }
     }
 }
 
-impl Servers {
-    /// Runs [`SAVES`] saves, prints their cost, and returns the microseconds of each.
-    pub(super) async fn cost(
-        &self,
-        name: &str,
-        callers: u64,
-        saves: impl Future<Output = Outcome>,
-    ) -> Outcome<f64> {
-        let (before, began) = (self.usage_at_rest().await, Instant::now());
-        saves.await?;
-        let (rate, after) = (
-            SAVES as f64 / began.elapsed().as_secs_f64(),
-            self.usage_at_rest().await,
-        );
-        let [micros, bytes] = [0, 1].map(|it| (after[it] - before[it]) / SAVES as f64);
-        let (column, disk) = (column(callers), format!("{:.1} kB", bytes / 1e3));
-        figure(name, &column, format!("{micros:.0} µs"));
-        figure(format!("{name} … written to disk"), &column, disk);
-        figure(format!("{name} … saves a second"), &column, whole(rate));
-        Ok(micros)
+impl Load {
+    /// Makes a call for each number below `calls`, and returns the time of each. The first error ends
+    /// all calls.
+    pub(super) async fn run<F>(
+        self,
+        call: impl Fn(u64) -> F + Clone + Send + 'static,
+    ) -> Outcome<Vec<Duration>>
+    where
+        F: Future<Output = Outcome> + Send,
+    {
+        let (next, mut tasks) = (Arc::new(AtomicU64::new(0)), JoinSet::new());
+        for _ in 0..self.callers {
+            let (next, call) = (Arc::clone(&next), call.clone());
+            tasks.spawn(async move {
+                let mut times = Vec::new();
+                while let number = next.fetch_add(1, Ordering::Relaxed)
+                    && number < self.calls
+                {
+                    let began = Instant::now();
+                    call(number).await?;
+                    times.push(began.elapsed());
+                }
+                Outcome::Ok(times)
+            });
+        }
+        let mut times = Vec::new();
+        while let Some(ended) = tasks.join_next().await {
+            times.extend(ended??);
+        }
+        Ok(times)
     }
 
-    /// Returns the usage once checkpoints and slow replicas have finished their work.
-    pub(super) async fn usage_at_rest(&self) -> [f64; 2] {
-        let mut last = self.usage();
-        for _ in 0..50 {
-            sleep(Duration::from_millis(300)).await;
-            if std::mem::replace(&mut last, self.usage())[0] + 2.0 * TICK_MICROS >= last[0] {
-                break;
+    /// Awaits the calls of this load, which return their times if those are known. Prints the cost of
+    /// one call, and returns its microseconds of processor time.
+    pub(super) async fn print_cost(
+        self,
+        name: &str,
+        servers: &Servers,
+        calls: impl Future<Output = Outcome<Vec<Duration>>>,
+    ) -> Outcome<f64> {
+        let (before, began) = (servers.usage_at_rest().await, Instant::now());
+        let (mut times, count) = (calls.await?, self.calls as f64);
+        let rate = count / began.elapsed().as_secs_f64();
+        let used = servers.usage_at_rest().await - before;
+        let column = column(self.callers);
+        let detail = |row: &str, value: String| figure(format!("{name} … {row}"), &column, value);
+        figure(name, &column, format!("{:.0} µs", used.micros / count));
+        detail(
+            "written to disk",
+            format!("{:.1} kB", used.bytes / count / 1e3),
+        );
+        detail("syncs", format!("{:.2}", used.syncs / count));
+        detail("sleeps of threads", format!("{:.1}", used.sleeps / count));
+        detail("calls a second", whole(rate).to_string());
+        times.sort_unstable();
+        for (row, percent) in [("median time", 50), ("99th percentile", 99)] {
+            if let Some(at) = times.get(times.len() * percent / 100) {
+                detail(row, time(*at));
             }
         }
-        last
-    }
-
-    /// Returns the microseconds of processor time so far, and the bytes written to disk.
-    pub(super) fn usage(&self) -> [f64; 2] {
-        let read =
-            |pid: &i32, file| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
-        let pids = match self {
-            Self::Processes(pids) => pids.clone(),
-            Self::Named(name) => processes(|pid| read(pid, "comm").trim() == *name),
-            Self::In(folder) => processes(|pid| {
-                fs::read_link(format!("/proc/{pid}/cwd")).is_ok_and(|it| it == *folder)
-            }),
-        };
-        let sum = |text: Option<(&str, &str)>, skipped, count| {
-            let words = text
-                .unwrap_or_default()
-                .1
-                .split_whitespace()
-                .skip(skipped)
-                .take(count);
-            words.filter_map(|it| it.parse::<f64>().ok()).sum::<f64>()
-        };
-        let ticks = |pid| sum(read(pid, "stat").rsplit_once(") "), 11, 4);
-        let bytes = |pid| sum(read(pid, "io").split_once("\nwrite_bytes:"), 0, 1);
-        [
-            TICK_MICROS * pids.iter().map(ticks).sum::<f64>(),
-            pids.iter().map(bytes).sum(),
-        ]
+        Ok(used.micros / count)
     }
 }
 
-fn processes(is_wanted: impl Fn(&i32) -> bool) -> Vec<i32> {
-    let all = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let all = all.filter_map(|it| it.file_name().to_str()?.parse().ok());
-    all.filter(is_wanted).collect()
+pub(super) fn column(callers: u64) -> String {
+    match callers {
+        1 => "1 caller".to_owned(),
+        _ => format!("{} callers", Grouped(callers)),
+    }
 }
 
-fn column(callers: u64) -> String {
-    format!("{} callers", Grouped(callers))
-}
-
-/// Makes a call for each number below `count`. The first error ends all calls.
+/// Makes a call for each number below `calls`. The first error ends all calls.
 pub(super) async fn call_all<F>(
-    count: u64,
+    calls: u64,
     callers: u64,
     call: impl Fn(u64) -> F + Clone + Send + 'static,
 ) -> Outcome
 where
     F: Future<Output = Outcome> + Send,
 {
-    let (next, mut tasks) = (Arc::new(AtomicU64::new(0)), JoinSet::new());
-    for _ in 0..callers {
-        let (next, call) = (Arc::clone(&next), call.clone());
-        tasks.spawn(async move {
-            while let number = next.fetch_add(1, Ordering::Relaxed)
-                && number < count
-            {
-                call(number).await?;
-            }
-            Outcome::Ok(())
-        });
-    }
-    while let Some(ended) = tasks.join_next().await {
-        ended??;
-    }
-    Ok(())
+    Load { callers, calls }.run(call).await.map(drop)
 }
 
 /// Returns bytes that no store can compress.

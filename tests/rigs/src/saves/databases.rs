@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use super::cluster::{Layout, RunningCluster};
-use super::cost::{Costs, Servers};
+use super::cost::{Costs, HEAVY_LOADS};
+use super::usage::Servers;
 use crate::Outcome;
 use crate::figures::figure;
 
@@ -19,7 +20,7 @@ pub(super) async fn run(dir: &Path, folders: [&str; 3]) -> Outcome {
         fs::write(dir.join(key), format!("host={folder} user=postgres"))?;
     }
     let one = measure(dir, "1 database", &["a"]).await?;
-    let times = || folders.map(|it| Servers::In(it.into()).usage()[0]);
+    let times = || folders.map(|it| Servers::In(it.into()).usage().micros);
     let before = times();
     measure(dir, "3 databases", &["a", "b", "c"])
         .await?
@@ -47,6 +48,12 @@ async fn measure(dir: &Path, name: &str, listed: &[&str]) -> Outcome<Costs> {
         ..Layout::ONE_NODE
     };
     let mut cluster = RunningCluster::start(dir, layout).await?;
-    let costs = Costs::measure(name, &Servers::Named("postgres"), cluster.saver()).await?;
+    let costs = Costs::measure(
+        name,
+        &Servers::Named("postgres"),
+        HEAVY_LOADS,
+        cluster.saver(),
+    )
+    .await?;
     cluster.stop().await.map(|()| costs)
 }

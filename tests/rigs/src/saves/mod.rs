@@ -1,8 +1,9 @@
 //! Measures what a confirmed save costs the servers, and what they do with too much work.
 //!
 //! - `cluster`, `node`: the processes, and the carts that they run.
-//! - `cost`: the callers, and the processor time and disk bytes of the servers meanwhile.
+//! - `cost`: the callers; `usage` has the processor time and the writes of the servers meanwhile.
 //! - `peers`: the same saves in etcd, and as plain upserts in PostgreSQL.
+//! - `reads`: reads of an index and of a table; `rest`: a start, and a node without work.
 //! - `databases`: the same saves in one database, and in three.
 //! - `crawl`, `flood`: more keys than fit into memory, and more calls than can be answered.
 //! - `index`: the fill of an index, and its pages.
@@ -21,6 +22,9 @@ mod flood;
 mod index;
 mod node;
 mod peers;
+mod reads;
+mod rest;
+mod usage;
 mod workflow_flood;
 mod workflows;
 
@@ -30,14 +34,16 @@ use std::process::ExitCode;
 use quorate_regions::cli;
 
 use self::cluster::{Layout, RunningCluster};
-use self::cost::Costs;
+use self::cost::{ALL_LOADS, Costs, HEAVY_LOADS, Load};
 use crate::Outcome;
 use crate::testbed::process::on_this_thread;
 use crate::testbed::stdio::log_to_stderr;
 
 const USAGE: &str = "usage: saves MODE
   layout 1|1+1+1|3         one node, three regions of one node, or one region of three voters
-  etcd PROGRAM             three voters beside three members of etcd
+  etcd PROGRAM             one node and three voters, beside as many members of etcd
+  reads DATABASE_URL       reads of an index and a table, beside an empty database of this machine
+  rest                     the start of a sole node, and its writes at rest
   nodes                    three voters alone, and with six further nodes of each kind
   postgres DATABASE_URL    one node on an empty database of this machine, beside pgbench
   databases DIR DIR DIR    one database beside three, whose data and sockets are in these folders
@@ -84,10 +90,12 @@ async fn drive(arguments: &[&str]) -> Outcome {
     let folder = tempfile::tempdir()?;
     let dir = folder.path();
     let outcome = match *arguments {
-        ["layout", "1"] => costs(dir, Layout::ONE_NODE).await.map(drop),
-        ["layout", "1+1+1"] => costs(dir, Layout::THREE_REGIONS).await.map(drop),
-        ["layout", "3"] => costs(dir, Layout::THREE_VOTERS).await.map(drop),
+        ["layout", "1"] => costs(dir, Layout::ONE_NODE, ALL_LOADS).await.map(drop),
+        ["layout", "1+1+1"] => costs(dir, Layout::THREE_REGIONS, ALL_LOADS).await.map(drop),
+        ["layout", "3"] => costs(dir, Layout::THREE_VOTERS, ALL_LOADS).await.map(drop),
         ["etcd", program] => beside_etcd(dir, program).await,
+        ["reads", url] => reads::run(dir, url).await,
+        ["rest"] => rest::run(dir).await,
         ["nodes"] => with_further_nodes(dir).await,
         ["workflows"] => workflows::run(dir).await,
         ["workflow-flood"] => workflow_flood::run(dir).await,
@@ -115,20 +123,25 @@ async fn drive(arguments: &[&str]) -> Outcome {
     outcome
 }
 
-async fn costs(dir: &Path, layout: Layout<'_>) -> Outcome<Costs> {
+async fn costs(dir: &Path, layout: Layout<'_>, loads: &[Load]) -> Outcome<Costs> {
     let mut cluster = RunningCluster::start(dir, layout).await?;
-    let costs = Costs::measure(layout.name, &cluster.servers(), cluster.saver()).await?;
+    let costs = Costs::measure(layout.name, &cluster.servers(), loads, cluster.saver()).await?;
     cluster.stop().await.map(|()| costs)
 }
 
 async fn beside_etcd(dir: &Path, program: &str) -> Outcome {
-    let own = costs(dir, Layout::THREE_VOTERS).await?;
-    own.print_ratio(&peers::etcd(dir, program).await?);
+    for (layout, name) in [
+        (Layout::ONE_NODE, "1 member of etcd"),
+        (Layout::THREE_VOTERS, "etcd"),
+    ] {
+        let own = costs(dir, layout, ALL_LOADS).await?;
+        own.print_ratio(&peers::etcd(dir, program, name, layout.voters).await?);
+    }
     Ok(())
 }
 
 async fn with_further_nodes(dir: &Path) -> Outcome {
-    let alone = costs(dir, Layout::THREE_VOTERS).await?;
+    let alone = costs(dir, Layout::THREE_VOTERS, HEAVY_LOADS).await?;
     for (name, have_records) in [
         ("3 voters and 6 more nodes", true),
         ("3 voters and 6 nodes without records", false),
@@ -139,7 +152,7 @@ async fn with_further_nodes(dir: &Path) -> Outcome {
             have_records,
             ..Layout::THREE_VOTERS
         };
-        costs(dir, layout).await?.print_ratio(&alone);
+        costs(dir, layout, HEAVY_LOADS).await?.print_ratio(&alone);
     }
     Ok(())
 }
@@ -150,8 +163,8 @@ async fn beside_pgbench(dir: &Path, url: &str) -> Outcome {
         database: Some(url),
         ..Layout::ONE_NODE
     };
-    costs(dir, layout)
+    costs(dir, layout, HEAVY_LOADS)
         .await?
-        .print_ratio(&peers::pgbench(dir, url).await?);
+        .print_ratio(&peers::upserts(dir, url).await?);
     Ok(())
 }

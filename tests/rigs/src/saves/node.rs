@@ -7,6 +7,8 @@ use std::time::Instant;
 use quorate_regions::keyed::Index;
 use quorate_regions::prelude::*;
 
+use super::cluster::PATIENCE;
+use super::reads::{BOOKS, Book};
 use super::{archive, flood, workflows};
 use crate::Outcome;
 use crate::testbed::process::die_with_the_parent;
@@ -61,12 +63,23 @@ pub(super) async fn run(file: &Path, program: &str) -> Outcome {
         builder = workflows::register(builder);
     } else if program == "wallets" {
         builder = archive::register(builder);
+    } else if program == "tables" {
+        builder = builder.keyed(BOOKS, |_| Book::spec());
     } else if program == "indexed" {
         builder = builder.index(CARTS, BY_NUMBER, |contents: &Vec<u8>| {
             Some((u64::from_be_bytes(*contents.first_chunk()?), ()))
         });
     }
     let cluster = builder.singleton(BYSTANDER, Cart::spec()).join().await?;
+    if program == "saving" {
+        let (cart, contents) = (
+            cluster.keyed(CARTS).get("first"),
+            std::process::id().to_be_bytes(),
+        );
+        cart.put(contents.into(), Duration::ZERO)
+            .timeout(PATIENCE)
+            .await?;
+    }
     let ((reports, _writing), mut orders) = (open_stdout(), Orders::open());
     reports.send(Output::Ready).await?;
     while let Some((id, order)) = orders.next().await {

@@ -1,4 +1,4 @@
-//! The same saves in etcd, through its gRPC interface, and as plain upserts in PostgreSQL.
+//! The same saves in etcd, through its gRPC interface, and plain statements in PostgreSQL.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -12,15 +12,16 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use super::cluster::PATIENCE;
-use super::cost::{Costs, KEYS, SAVES, Servers, VALUE_BYTES};
+use super::cost::{ALL_LOADS, Costs, KEYS, Load, MANY_CALLERS, VALUE_BYTES};
+use super::usage::Servers;
 use crate::Outcome;
 use crate::testbed::Testbed;
 use crate::testbed::ports::Ports;
 
-/// Measures three members. All callers share one connection to the leader.
-pub(super) async fn etcd(dir: &Path, program: &str) -> Outcome<Costs> {
+/// Measures so many members. All callers share one connection to the leader.
+pub(super) async fn etcd(dir: &Path, program: &str, name: &str, count: usize) -> Outcome<Costs> {
     let (mut ports, mut testbed) = (Ports::new(), Testbed::with_rig((), PATIENCE));
-    let members: Vec<_> = (0..3)
+    let members: Vec<_> = (0..count)
         .map(|_| Ok((ports.take()?, ports.take()?)))
         .collect::<Outcome<_>>()?;
     let peers = members
@@ -29,7 +30,7 @@ pub(super) async fn etcd(dir: &Path, program: &str) -> Outcome<Costs> {
         .map(|(at, it)| format!("m{at}=http://{}", it.0));
     let peers = peers.collect::<Vec<_>>().join(",");
     for (at, (peer, client)) in members.iter().enumerate() {
-        let (data, mut command) = (dir.join(format!("m{at}")), Command::new(program));
+        let (data, mut command) = (dir.join(format!("m{at}-of-{count}")), Command::new(program));
         command.args([
             format!("--name=m{at}"),
             format!("--initial-cluster={peers}"),
@@ -57,9 +58,9 @@ pub(super) async fn etcd(dir: &Path, program: &str) -> Outcome<Costs> {
     let mut builder = h2::client::Builder::new();
     let (client, connection) = builder.data_frame_budget(1 << 30).handshake(stream).await?;
     tokio::spawn(connection);
-    let pids = (0..3).filter_map(|it| Some(testbed.process(it)?.node().as_raw_pid()));
+    let pids = (0..count).filter_map(|it| Some(testbed.process(it)?.node().as_raw_pid()));
     let save = move |key, value| put(client.clone(), key, value);
-    let costs = Costs::measure("etcd", &Servers::Processes(pids.collect()), save).await?;
+    let costs = Costs::measure(name, &Servers::Processes(pids.collect()), ALL_LOADS, save).await?;
     testbed.kill_all().await.map(|()| costs)
 }
 
@@ -99,35 +100,46 @@ async fn put(client: SendRequest<Bytes>, key: u64, value: Vec<u8>) -> Outcome {
     }
 }
 
-/// Measures prepared upserts with 64 callers, each of which has a connection.
-pub(super) async fn pgbench(dir: &Path, url: &str) -> Outcome<Costs> {
-    let table = "CREATE TABLE plain (key text PRIMARY KEY, value bytea)";
-    run(Command::new("psql").args(["-c", table, url])).await?;
-    let script = dir.join("upsert.sql");
-    fs::write(
-        &script,
-        format!(
-            "\\set key random(1, {KEYS})\n\
-             INSERT INTO plain VALUES ('cart-' || :key, repeat('x', {VALUE_BYTES})::bytea) \
-             ON CONFLICT (key) DO UPDATE SET value = excluded.value;\n"
-        ),
-    )?;
-    let mut upserts = Command::new("pgbench");
-    upserts.args([
-        "-n",
-        "-M",
-        "prepared",
-        "-c",
-        "64",
-        "-t",
-        &(SAVES / 64).to_string(),
-        "-f",
-    ]);
-    run(upserts.arg(script).arg(url)).await?;
+/// Measures prepared upserts with 64 callers.
+pub(super) async fn upserts(dir: &Path, url: &str) -> Outcome<Costs> {
+    psql(
+        url,
+        "CREATE TABLE plain (key text PRIMARY KEY, value bytea)",
+    )
+    .await?;
+    let script = format!(
+        "\\set key random(1, {KEYS})\n\
+         INSERT INTO plain VALUES ('cart-' || :key, repeat('x', {VALUE_BYTES})::bytea) \
+         ON CONFLICT (key) DO UPDATE SET value = excluded.value;\n"
+    );
     let name = "`pgbench`".to_owned();
-    let cost = Servers::Named("postgres").cost(&name, 64, run(&mut upserts));
-    let micros = vec![cost.await?];
+    let micros = pgbench(dir, url, &name, &script, MANY_CALLERS).await?;
+    let micros = [(MANY_CALLERS.callers, micros)].into();
     Ok(Costs { name, micros })
+}
+
+/// Runs a prepared script twice, with a connection for each caller. Prints the cost of the second
+/// run, and returns its microseconds for one call.
+pub(super) async fn pgbench(
+    dir: &Path,
+    url: &str,
+    name: &str,
+    script: &str,
+    load: Load,
+) -> Outcome<f64> {
+    let (file, mut command) = (dir.join("script.sql"), Command::new("pgbench"));
+    fs::write(&file, script)?;
+    command.args(["--no-vacuum", "--protocol=prepared"]);
+    command.arg(format!("--client={}", load.callers));
+    command.arg(format!("--transactions={}", load.calls / load.callers));
+    run(command.arg("--file").arg(file).arg(url)).await?;
+    let calls = async { run(&mut command).await.map(|()| Vec::new()) };
+    load.print_cost(name, &Servers::Named("postgres"), calls)
+        .await
+}
+
+pub(super) async fn psql(url: &str, statement: &str) -> Outcome {
+    run(Command::new("psql").args(["-c", statement, url])).await
 }
 
 async fn run(command: &mut Command) -> Outcome {

@@ -76,7 +76,7 @@ pub(super) async fn run(dir: &Path) -> Outcome {
 
 async fn short_chains(cluster: &RunningCluster) -> Outcome {
     let (servers, chains) = (cluster.servers(), cluster.client.workflows(CHAINS));
-    let (before, began) = (servers.usage_at_rest().await[0], Instant::now());
+    let (before, began) = (servers.usage_at_rest().await.micros, Instant::now());
     let one = move |number| {
         let chain = chains.get(&format!("short {number}"));
         async move {
@@ -86,7 +86,7 @@ async fn short_chains(cluster: &RunningCluster) -> Outcome {
     };
     call_all(SHORT_CHAINS, CALLERS, one).await?;
     let rate = SHORT_CHAINS as f64 / began.elapsed().as_secs_f64();
-    let each = (servers.usage_at_rest().await[0] - before) / SHORT_CHAINS as f64;
+    let each = (servers.usage_at_rest().await.micros - before) / SHORT_CHAINS as f64;
     figure("Workflows of three calls, in a second", COLUMN, whole(rate));
     figure("… processor time of each", COLUMN, micros(each));
     Ok(())
@@ -115,11 +115,11 @@ async fn long_chains(cluster: &RunningCluster) -> Outcome {
         (running, "Processor time of the last event of 1,000 steps"),
         (stopped, "… if it must also load the history"),
     ] {
-        let before = servers.usage_at_rest().await[0];
+        let before = servers.usage_at_rest().await.micros;
         for chain in chains {
             chain.signal(END, ()).timeout(PATIENCE).await??;
         }
-        let each = (servers.usage_at_rest().await[0] - before) / chains.len() as f64;
+        let each = (servers.usage_at_rest().await.micros - before) / chains.len() as f64;
         figure(row, COLUMN, micros(each));
     }
     for chain in &chains {

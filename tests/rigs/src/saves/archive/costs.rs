@@ -45,7 +45,7 @@ pub(in crate::saves) async fn cost(dir: &Path, weed: &str) -> Outcome {
         clusters[1].until_archived(PATIENCE).await?;
         let [first, second] = clusters.each_ref().map(RunningCluster::servers);
         let (first, second) = tokio::join!(first.usage_at_rest(), second.usage_at_rest());
-        Outcome::Ok([first[0], second[0]])
+        Outcome::Ok([first.micros, second.micros])
     };
     // The first round starts the actors.
     for cluster in &clusters {
