@@ -61,7 +61,10 @@ fn unfinished_large_bodies_share_a_bound_until_their_clients_have_paused_too_lon
         // Sends a text without its length, in two pieces with a pause between them.
         let upload = async |bytes: usize, start: u64, pause: u64| {
             sleep(Duration::from_secs(start)).await;
-            let pieces = [(0, format!("\"{:bytes$}", "")), (pause, "\"".to_owned())];
+            let pieces = [
+                (0, format!("\"{}", " ".repeat(bytes))),
+                (pause, "\"".to_owned()),
+            ];
             let pieces = stream::iter(pieces).then(async |(pause, text)| {
                 sleep(Duration::from_secs(pause)).await;
                 Ok::<_, std::io::Error>(Bytes::from(text))
