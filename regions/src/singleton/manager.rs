@@ -280,8 +280,13 @@ impl SingletonManager {
                 }
             }
             Requester::Record(epoch, revision) => {
+                let was_listed = self.membership.is_listed(cx, around);
                 self.membership
                     .handle_reply(cx, around, epoch, revision, &answer.reply);
+                // A node is eligible for leases only once it has seen itself in the member table.
+                if !was_listed && self.membership.is_listed(cx, around) {
+                    around.refresh_soon(now);
+                }
             }
         }
     }

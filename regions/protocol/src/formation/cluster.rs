@@ -408,7 +408,9 @@ impl ClusterFormation {
         self.common = Some((common.clone(), since));
         // Wait before accepting, because a region accepts a first configuration only once, and can
         // never change it. The delay leaves time to notice that some region has two Raft groups.
-        let settled = now.since(since) >= self.settings.poll_interval * STABLE_POLLS;
+        // Only another region can notice that, so a sole region does not wait.
+        let settled =
+            views.is_empty() || now.since(since) >= self.settings.poll_interval * STABLE_POLLS;
         let next = match &own.accepted {
             None => settled.then_some(ClusterCommand::Accept(common)),
             Some(_) if by_all => Some(ClusterCommand::Activate(common)),

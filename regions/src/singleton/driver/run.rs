@@ -1,6 +1,7 @@
 //! The driver's loop: takes events, lets the manager decide, and runs its commands.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use quorate::host::erased;
 use tokio::sync::mpsc;
@@ -18,6 +19,8 @@ use super::inspection::Inspection;
 
 /// The most events that the manager handles before its commands run.
 const EVENT_BATCH_MAX: usize = 1_024;
+/// The interval at which a node without a cluster looks whether its replica knows of one.
+const FORMATION_PAUSE: Duration = Duration::from_millis(25);
 
 pub(crate) struct ManagerDriver {
     manager: SingletonManager,
@@ -57,7 +60,10 @@ impl ManagerDriver {
             if !goes_on {
                 return;
             }
-            let deadline = begun + self.manager.next_deadline().since(now);
+            let mut deadline = begun + self.manager.next_deadline().since(now);
+            if !self.manager.has_cluster() {
+                deadline = deadline.min(begun + FORMATION_PAUSE);
+            }
             let event = tokio::select! {
                 biased;
                 event = events.recv() => event,
