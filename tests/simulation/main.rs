@@ -22,6 +22,7 @@
 //! - `thin_replicas`: nodes without records.
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
+//! - `recent_entries`: the cache of the entries that were read lately.
 //! - `world`: the promises of `Simulation` itself.
 
 #![cfg(target_os = "linux")]
@@ -52,6 +53,7 @@ mod observer;
 mod one_node;
 mod overload;
 mod planted;
+mod recent_entries;
 mod replies;
 mod settling;
 mod sweeps;

@@ -224,10 +224,18 @@ pub enum Mutation {
     /// The cleaner deletes the last row that refers to a space before the space's entries, so a
     /// crash leaves them behind (breaks T8).
     DropsSpaceRowEarly,
+    /// A write leaves the old values of its rows in the node's cache (breaks T15).
+    KeepsCachedEntries,
     /// A replica confirms a write to its log without a sync (breaks L25).
     SkipsSync,
     /// A replica reads the pages of its files without verifying their checksums.
     TrustsPages,
+    /// A replica reads the blocks of its log without verifying their checksums.
+    TrustsLogBlocks,
+    /// A replica takes a damaged block of its log for one whose write was cut short.
+    TakesDamageForTear,
+    /// An erasure leaves the free blocks of the log as they are.
+    KeepsFreedBlocks,
     /// A replica never scrubs its files, and so finds damage only in the pages that it needs.
     NeverScrubs,
     /// A damaged node discards its files before its Raft group has committed an entry without that

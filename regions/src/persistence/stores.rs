@@ -15,6 +15,7 @@ use crate::records::{Record, SavedShapes, ShardTotals, ShardUsage, WallTime};
 use super::interface::{RecordStore, ShardStore};
 use super::migration::{DatabaseId, ShardPresence, first_database};
 use super::quorum::QuorumStore;
+use super::rows::EntryCache;
 use super::rows::shard_of_rows;
 
 /// The most pages of rows that a node copies or deletes at once, to leave capacity for calls.
@@ -54,6 +55,7 @@ pub(crate) struct Stores {
     /// The region and the name of this node, for error messages that may be shown on other nodes.
     pub(crate) node: String,
     pub(super) page_permits: Arc<Semaphore>,
+    pub(super) entries: Arc<EntryCache>,
 }
 
 /// A store outside of the regions. [`Stores`] documents the methods.
@@ -125,6 +127,7 @@ impl Stores {
             databases,
             node: format!("{}/{}", config.node.region, config.node.name),
             page_permits: Arc::new(Semaphore::new(BACKGROUND_PAGES_MAX)),
+            entries: Arc::default(),
         })
     }
 

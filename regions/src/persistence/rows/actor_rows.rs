@@ -110,10 +110,7 @@ impl RowStore for ActorRows {
             .iter()
             .map(|(space, key)| row_key(*space, key))
             .collect();
-        Box::pin(async move {
-            let records = host.get(keys).await?.into_iter();
-            Ok(records.map(|it| Some(it?.state?.bytes)).collect())
-        })
+        Box::pin(async move { host.entries(keys).await })
     }
 
     fn range(&self, space: SpaceId, range: RowRange) -> Storing<RowPage> {

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use quorate::durable::{SaveError, StoredState};
 use tokio::sync::RwLockReadGuard;
@@ -46,6 +47,7 @@ impl dyn RowHost {
         if changes.is_empty() {
             return Ok(());
         }
+        let _cached = (self.rows().cache).begin_write(changes.iter().map(|(key, _)| key.as_str()));
         let (_gate, layout) = self.enter_rows().await?;
         self.accept(RowRequest::Write, layout.write(changes).await)
     }
@@ -59,6 +61,28 @@ impl dyn RowHost {
         }
         let (_gate, layout) = self.enter_rows().await?;
         self.accept(RowRequest::Read, layout.get(keys).await)
+    }
+
+    /// Returns the values of entries, from the node's cache where possible (T15).
+    pub(super) async fn entries(&self, keys: Vec<String>) -> Result<Vec<Option<Bytes>>, SaveError> {
+        let (cache, mut misses) = (&self.rows().cache, Vec::new());
+        let mut values = Vec::with_capacity(keys.len());
+        for (position, key) in keys.into_iter().enumerate() {
+            let cached = cache
+                .get(&key)
+                .map_err(|miss| misses.push((position, key, miss)));
+            values.push(cached.ok());
+        }
+        let records = self
+            .get(misses.iter().map(|(_, key, _)| key.clone()).collect())
+            .await?;
+        for ((position, key, miss), record) in misses.into_iter().zip(records) {
+            values[position] = record.and_then(|it| it.state).map(|it| it.bytes);
+            cache.fill(miss, key, values[position].as_ref());
+        }
+        self.is_lease_valid()
+            .then_some(values)
+            .ok_or(SaveError::InDoubt)
     }
 
     pub(in crate::persistence) async fn range(

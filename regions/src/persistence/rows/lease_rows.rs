@@ -18,6 +18,8 @@ use crate::persistence::Stores;
 use crate::records::WallTime;
 use crate::report::ActorProblem;
 
+use super::cache::LeaseCache;
+
 /// The most owners that wait for a review. Further owners are reviewed when their space rows are
 /// due, within a day.
 const REVIEWS_MAX: usize = 16_384;
@@ -30,6 +32,7 @@ pub(crate) struct LeaseRows {
     pub(super) stores: Weak<Stores>,
     pub(super) resource: ResourceId,
     pub(super) clock: ClusterTime,
+    pub(super) cache: LeaseCache,
     pub(in crate::persistence) snapshots: BackupSnapshots,
     pub(in crate::persistence) journal: Option<Arc<LeaseJournal>>,
     problems: Arc<LeaseProblems>,
@@ -67,7 +70,9 @@ impl LeaseRows {
         problems: Arc<LeaseProblems>,
         journal: Option<Arc<LeaseJournal>>,
     ) -> Self {
+        let entries = stores.upgrade().map(|it| Arc::clone(&it.entries));
         Self {
+            cache: LeaseCache::new(entries.unwrap_or_default()),
             stores,
             resource,
             clock,

@@ -5,7 +5,7 @@
 //! - `layout`: reads and writes rows while they are in one store or two, and moves them.
 //! - `lease_rows`: the state that all users of the rows under one lease share.
 //! - `host`: requests under a lease, for the keys of a `shard` or for a `singleton`.
-//! - `actor_rows`: the rows as the framework sees them.
+//! - `actor_rows`: the rows as the framework sees them; `cache` has those that were read lately.
 //! - `cleaner`: deletes the spaces that their owners no longer use (T8).
 //! - `last_record`: compares each save of an actor with the one before.
 //!
@@ -19,9 +19,10 @@
 //! - In a *review*, the cleaner compares the space rows of an owner with the owner's record. It
 //!   *drops* each unused space, by replacing the space row with a *dropped row*.
 //!
-//! The rules T1 to T14 are in `docs/internals/tables.md`.
+//! The rules T1 to T15 are in `docs/internals/tables.md`.
 
 mod actor_rows;
+mod cache;
 mod cleaner;
 mod encoding;
 mod host;
@@ -31,6 +32,7 @@ mod lease_rows;
 mod shard;
 mod singleton;
 
+pub(super) use cache::EntryCache;
 pub(super) use cleaner::RowCleaner;
 #[cfg(feature = "admin")]
 pub(crate) use encoding::restored_space;
