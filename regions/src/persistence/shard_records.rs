@@ -5,8 +5,11 @@
 //! store that the saved marker does not name. In a move between stores, a task called the *mover*
 //! copies the records from the old store, the *source*. `mod.rs` defines the other terms.
 
+use std::future::poll_fn;
+use std::mem;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard};
+use std::task::Poll;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -170,7 +173,8 @@ impl ShardRecords {
     }
 
     /// Saves a record as [`save`](Self::save) does. If the store allows overlapping saves of a key,
-    /// this signals `ordered` as soon as the next save may begin.
+    /// this signals `ordered` as soon as the next save may begin. That poll registers no waker, so
+    /// the caller must look for the signal after each poll, and then poll this future again.
     pub(crate) async fn save_in_order(
         &self,
         key: &str,
@@ -194,9 +198,17 @@ impl ShardRecords {
         if let Some(ordered) = ordered.filter(|_| layout.store.overlaps_saves()) {
             drop(guard);
             let _ = ordered.send(());
-            // The caller must complete its saves in order. Yield, so that this save cannot complete
-            // in the same poll that signals `ordered`.
-            tokio::task::yield_now().await;
+            // The caller must complete its saves in order, so this save must not complete in the
+            // poll that signals `ordered`.
+            let mut is_first_poll = true;
+            poll_fn(|_| {
+                if mem::take(&mut is_first_poll) {
+                    Poll::Pending
+                } else {
+                    Poll::Ready(())
+                }
+            })
+            .await;
         }
         writing.await?;
         metrics::record_written();

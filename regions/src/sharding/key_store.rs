@@ -1,8 +1,10 @@
 //! The store of one keyed actor or supervised child: the record of its key.
 
 use std::any::Any;
+use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use quorate::durable::{SaveError, StateStore, StoredState, Storing};
@@ -209,13 +211,16 @@ impl StateStore for KeyStore {
     }
 
     fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
-        let (ordered, is_ordered) = oneshot::channel();
+        let (ordered, mut is_ordered) = oneshot::channel();
         let mut saving: Storing<()> = Box::pin(Arc::clone(&self.shared).save(state, Some(ordered)));
         Box::pin(async move {
-            tokio::select! {
-                biased;
-                Ok(()) = is_ordered => Ok(confirmation(saving)),
-                saved = &mut saving => saved.map(|()| Box::pin(std::future::ready(Ok(()))) as _),
+            let early_end = poll_fn(|cx| match saving.as_mut().poll(cx) {
+                Poll::Pending if is_ordered.try_recv().is_ok() => Poll::Ready(None),
+                polled => polled.map(Some),
+            });
+            match early_end.await {
+                None => Ok(confirmation(saving)),
+                Some(saved) => saved.map(|()| Box::pin(std::future::ready(Ok(()))) as _),
             }
         })
     }

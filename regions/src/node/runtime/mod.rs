@@ -28,6 +28,7 @@ pub(super) use self::options::check_simulated;
 pub(super) use self::waiting::{warn_of_other_regions, with_warnings};
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use quorate::host::{SchemaFile, SharedTick, erased};
 use quorate::remote::{ListenOptions, Listener};
@@ -150,6 +151,8 @@ impl NodeRuntime {
             system
         };
         let store = system(replica_thread.handle(), STORE);
+        // Most of its answers wait for a disk, so polling for them would only use the processor.
+        store.set_busy_poll(Duration::ZERO);
         let lease = system(lease_thread.handle(), LEASE);
         let app = system(&tokio::runtime::Handle::current(), APP);
 
