@@ -10,6 +10,7 @@
 //! and the replica gets a snapshot instead.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::watch;
@@ -39,6 +40,8 @@ const RECORDS_SNAPSHOT_FACTOR: u64 = 10;
 /// While a replica catches up, the log is kept for it until the log is this many bytes larger than
 /// the records.
 const CATCH_UP_BYTES_MAX: u64 = 1 << 30;
+/// The shortest time between two reviews of the log, so that not each entry wakes this task.
+const REVIEW_PAUSE: Duration = Duration::from_millis(20);
 
 /// The task that shortens the log of one replica.
 pub(in super::super) struct Compaction {
@@ -93,6 +96,7 @@ impl Compaction {
                 // has stopped.
                 drop(self.raft.trigger().reset_backoff([]).await);
             }
+            tokio::time::sleep(REVIEW_PAUSE).await;
             tokio::select! {
                 Ok(()) = self.erased.changed() => {}
                 changed = self.applied.changed() => if changed.is_err() {

@@ -35,6 +35,8 @@ pub(in crate::replica) struct RowView {
     layers: Vec<Arc<RowChanges>>,
     /// The number of layers that a checkpoint is writing. They take no further changes.
     frozen: usize,
+    /// Whether a read that needs `stored` fails instead.
+    avoids_disk: bool,
 }
 
 impl RowView {
@@ -42,6 +44,14 @@ impl RowView {
         Self {
             stored,
             ..Self::default()
+        }
+    }
+
+    /// Returns a table whose reads fail with `WouldBlock` if they need the disk.
+    pub(in crate::replica) fn in_memory(self) -> Self {
+        Self {
+            avoids_disk: true,
+            ..self
         }
     }
 
@@ -117,12 +127,19 @@ impl RowView {
         read: &mut dyn FnMut(&[u8]),
     ) -> io::Result<()> {
         let layers = self.layers.iter().map(Arc::as_ref).chain(top);
-        match (layers.rev().find_map(|it| it.rows.get(key)), &self.stored) {
-            (Some(changed), _) => Ok(changed.as_deref().map(read)),
-            (None, Some(stored)) => stored.get(key, read),
-            (None, None) => Ok(None),
+        if let Some(changed) = layers.rev().find_map(|it| it.rows.get(key)) {
+            changed.as_deref().into_iter().for_each(read);
+        } else if let Some(stored) = self.stored()? {
+            stored.get(key, read)?;
         }
-        .map(drop)
+        Ok(())
+    }
+
+    fn stored(&self) -> io::Result<Option<&StoredRows>> {
+        match &self.stored {
+            Some(_) if self.avoids_disk => Err(io::ErrorKind::WouldBlock.into()),
+            stored => Ok(stored.as_ref()),
+        }
     }
 
     fn range_below<'a>(
@@ -136,7 +153,7 @@ impl RowView {
         let keys = (Bound::Included(from), Bound::Excluded(to.max(from)));
         let layers = self.layers.iter().map(Arc::as_ref).chain(top);
         let mut sources: Vec<_> = layers.rev().map(|it| it.range(keys, is_reversed)).collect();
-        if let Some(stored) = &self.stored {
+        if let Some(stored) = self.stored()? {
             let rows = stored.range(keys, is_reversed)?;
             sources.push(Box::new(
                 rows.map(|row| row.map(|(key, it)| (key, Some(it)))),

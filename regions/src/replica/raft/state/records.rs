@@ -1,14 +1,22 @@
 //! Applies and answers record requests. Both may wait for the disk, so they run on other threads.
+//! Only a few saves whose rows are all in memory stay on the replica's thread, which spares two
+//! wake-ups.
 
+use std::convert::identity;
 use std::io;
 use std::sync::Arc;
 
 use tokio::task::JoinHandle;
 
-use crate::records::{RecordAnswer, RecordRegion, RecordRequest};
-use crate::replica::disk::RowChanges;
+use crate::records::{RecordAnswer, RecordOp, RecordRegion, RecordRequest, ShardOp};
+use crate::replica::disk::{RowChanges, RowView};
 
 use super::StateMachine;
+
+/// The most saves, and their most bytes, that are applied on the thread which also answers
+/// renewals.
+const SMALL_SAVES_MAX: usize = 16;
+const SMALL_BYTES_MAX: usize = 64 << 10;
 
 impl StateMachine {
     /// Computes the answers to the entry at `index`, and its changes of rows, without applying
@@ -19,16 +27,28 @@ impl StateMachine {
         requests: Arc<[RecordRequest]>,
     ) -> io::Result<(Vec<RecordAnswer>, RowChanges)> {
         self.bound_changes().await;
+        if is_small(&requests)
+            && let Ok(prepared) = self.edit_rows(index, &requests, RowView::in_memory)
+        {
+            return Ok(prepared);
+        }
         let state = self.clone();
-        let prepared = self.apply_thread.run(move || {
-            let applied = state.applied();
-            let region = |it| RecordRegion::new(&applied.region_state.acceptor, index, it);
-            let regions: Vec<_> = requests.iter().map(region).collect();
-            let rows = applied.rows.clone();
-            drop(applied);
-            rows.edit(|table| regions.iter().map(|it| it.apply(table)).collect())
-        });
+        let prepared = (self.apply_thread).run(move || state.edit_rows(index, &requests, identity));
         self.checked(prepared).await
+    }
+
+    fn edit_rows(
+        &self,
+        index: u64,
+        requests: &[RecordRequest],
+        view: fn(RowView) -> RowView,
+    ) -> io::Result<(Vec<RecordAnswer>, RowChanges)> {
+        let applied = self.applied();
+        let region = |it| RecordRegion::new(&applied.region_state.acceptor, index, it);
+        let regions: Vec<_> = requests.iter().map(region).collect();
+        let rows = view(applied.rows.clone());
+        drop(applied);
+        rows.edit(|table| regions.iter().map(|it| it.apply(table)).collect())
     }
 
     /// Answers a request from the state that is applied now. Keeps `permit` until the read ends.
@@ -72,4 +92,11 @@ impl StateMachine {
         }
         self.check().and(result)
     }
+}
+
+fn is_small(requests: &[RecordRequest]) -> bool {
+    let ops = || requests.iter().flat_map(|it| &it.ops);
+    ops().count() <= SMALL_SAVES_MAX
+        && ops().all(|it| matches!(it, RecordOp::Write(_, _, ShardOp::Save { .. })))
+        && ops().map(RecordOp::size).sum::<usize>() <= SMALL_BYTES_MAX
 }
