@@ -168,6 +168,7 @@ impl Replica {
             doubts: Arc::clone(&doubts),
             followers: Arc::default(),
             pace: Arc::new(LearnerPace::new(&timing, log.urgent())),
+            gathering: log.gathering(),
             state: state.clone(),
         };
         let raft = quietly(Raft::new(

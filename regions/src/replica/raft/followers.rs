@@ -1,5 +1,6 @@
 //! The leader's knowledge of the other replicas' disks, and of the entries that they still need.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::MutexGuard;
 use std::time::{Duration, Instant};
@@ -43,6 +44,17 @@ impl Followers {
         if !id.is_thin() {
             recent(&self.progress, PROGRESS_AGE_MAX).insert(id, (Instant::now(), index));
         }
+    }
+
+    /// Returns whether `one` has more entries than `other`, or had the same ones first.
+    pub(super) fn is_ahead(&self, one: RaftId, other: RaftId) -> bool {
+        let progress = self.progress.lock();
+        let rank = |id| {
+            progress
+                .get(&id)
+                .map(|(at, index)| (*index, Reverse(*at), id))
+        };
+        rank(one) > rank(other)
     }
 
     /// Returns the log index of the slowest replica among those that have made progress lately.

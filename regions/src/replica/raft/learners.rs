@@ -110,6 +110,11 @@ impl LearnerPace {
         self.status.get_or_init(|| status);
     }
 
+    /// Returns the source of the voters and learners, once it is set.
+    pub(super) fn status(&self) -> Option<&watch::Receiver<ReplicaStatus>> {
+        self.status.get()
+    }
+
     /// Makes the entry at `index` urgent for all learners of the same kind as `learner`: either the
     /// thin ones, or those with records.
     pub(in super::super) fn hurry(&self, learner: RaftId, index: u64) {

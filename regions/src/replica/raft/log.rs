@@ -21,6 +21,7 @@ use quorate::host::Mutex;
 
 use super::super::disk::{DiskKey, Write, Writer};
 use super::super::transport::RPC_BYTES_MAX;
+use super::gathering::Gathering;
 use super::learners::UrgentEntries;
 use super::{LogEntry, LogId, Types, Vote, encoded};
 
@@ -39,6 +40,7 @@ pub(in super::super) struct Log {
     cache: Arc<Mutex<LogCache>>,
     writer: Writer,
     urgent: UrgentEntries,
+    gathering: Gathering,
 }
 
 struct LogCache {
@@ -132,11 +134,16 @@ impl Log {
             cache: Arc::new(Mutex::new(cache)),
             writer,
             urgent: UrgentEntries::default(),
+            gathering: Gathering::default(),
         }
     }
 
     pub(in super::super) fn urgent(&self) -> UrgentEntries {
         self.urgent.clone()
+    }
+
+    pub(in super::super) fn gathering(&self) -> Gathering {
+        self.gathering.clone()
     }
 
     /// Returns the id of the entry at `index`; `None` if it was purged or does not exist.
@@ -289,6 +296,7 @@ impl RaftLogStorage<Types> for Log {
             for entry in entries {
                 let (write, end) = (self.writer.entry(&entry)?, cache.end());
                 self.urgent.note(&entry, end..end + write.bytes() as u64);
+                self.gathering.note(&entry);
                 cache.push(entry.log_id, write.bytes(), Some(Box::new((entry, now))));
                 writes.push(write);
             }

@@ -8,7 +8,7 @@
 //! - `state`: applies the entries, and writes checkpoints.
 //! - `remote_replica`, `rpc_server`: the two ends of a call between replicas.
 //! - `incoming`, `followers`: receives a snapshot, and tracks the disks and progress of followers.
-//! - `learners`: fewer messages for the replicas without a vote.
+//! - `learners`: fewer messages for the replicas without a vote; `gathering`: fewer about records.
 //! - `quiet`, `runtime`: keep the engine and its tasks out of the program's log.
 
 mod batch;
@@ -18,6 +18,7 @@ pub(super) mod erasure;
 mod followers;
 #[cfg(test)]
 mod format_tests;
+mod gathering;
 pub(super) mod incoming;
 pub(super) mod learners;
 pub(super) mod log;

@@ -13,10 +13,14 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::{Stream, StreamExt as _, stream};
+use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{
     NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable,
 };
-use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
+use openraft::network::{
+    RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential,
+};
 use openraft::raft::{
     AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
@@ -33,6 +37,7 @@ use super::super::doubts::Doubts;
 use super::super::formats::Formats;
 use super::super::transport::{RaftTransport, RpcKind, TransportError, transfer_time};
 use super::followers::Followers;
+use super::gathering::{Gathering, SentEntries};
 use super::incoming::{SnapshotChunk, SnapshotPart};
 use super::learners::{Delivery, LearnerPace};
 use super::rpc_server::{Relayed, RpcAnswer, RpcRefusal, RpcRequest};
@@ -63,6 +68,7 @@ pub(in super::super) struct RpcNetwork {
     pub(in super::super) doubts: Arc<Doubts>,
     pub(in super::super) followers: Arc<Followers>,
     pub(in super::super) pace: Arc<LearnerPace>,
+    pub(in super::super) gathering: Gathering,
     pub(in super::super) state: StateMachine,
     /// The last index of a purge that can wait no longer. A call that sends entries up to this
     /// index is cancelled; see [`compaction`](super::compaction).
@@ -78,6 +84,15 @@ impl RpcNetwork {
             late: 0,
             delivered: None,
         }
+    }
+
+    /// Returns whether a majority of the voters, with this leader, is ahead of `target`.
+    fn is_spare(&self, target: RaftId) -> bool {
+        self.pace.status().is_some_and(|status| {
+            let voters = &status.borrow().voters;
+            let is_ahead = |id: &&RaftId| **id == self.id || self.followers.is_ahead(**id, target);
+            voters.keys().filter(is_ahead).count() > voters.len() / 2
+        })
     }
 }
 
@@ -300,6 +315,8 @@ impl RemoteReplica {
 /// The answer to a part of a snapshot; `None` asks for the next part.
 type PartResult = Result<Option<messages::SnapshotResponse>, RPCError<Types>>;
 
+type AppendResults<'s> = BoxStream<'s, Result<AppendResult<Types>, RPCError<Types>>>;
+
 impl RaftNetworkV2<Types> for RemoteReplica {
     type SnapshotData = SnapshotState;
 
@@ -316,6 +333,28 @@ impl RaftNetworkV2<Types> for RemoteReplica {
         let answer = self.append_in_time(&request, &option).await;
         self.delivered = matches!(answer, Ok(Ok(_))).then_some(delivery);
         answer
+    }
+
+    /// Waits before it takes the next request, because openraft makes a request when it is taken.
+    fn stream_append<S>(
+        &mut self,
+        input: S,
+        option: RPCOption,
+    ) -> BoxFuture<'_, Result<AppendResults<'_>, RPCError<Types>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
+    {
+        let (network, target) = (self.network.clone(), self.target);
+        let next = move |(mut input, network, sent): (S, RpcNetwork, Option<SentEntries>)| async move {
+            if let Some(sent) = sent {
+                network.gathering.wait(sent, network.is_spare(target)).await;
+            }
+            let request = input.next().await?;
+            let sent = SentEntries::of(&request);
+            Some((request, (input, network, sent)))
+        };
+        let requests = stream::unfold((input, network, None), next).boxed();
+        stream_append_sequential(self, requests, option)
     }
 
     async fn vote(
