@@ -32,6 +32,8 @@ impl FormatVersion {
     pub const CHANGES: Self = Self(3);
     /// The version that introduced operations on many records at once.
     pub const PAGES: Self = Self(4);
+    /// The version that introduced the log's own file.
+    pub const LOG_FILE: Self = Self(7);
     /// The newest version of the previous release. Each replica writes at least this version.
     pub const BASELINE: Self = Self(6);
     /// The newest version of this release.

@@ -78,6 +78,28 @@ impl Deref for CheckedDatabase {
     }
 }
 
+/// Opens a file that is no database, so that its reads come from the disk.
+pub(crate) fn open_storage(path: &Path) -> io::Result<Box<dyn StorageBackend>> {
+    let file = File::options().read(true).write(true).open(path)?;
+    forget_cached(&file, path);
+    storage(file)
+}
+
+/// Returns a file as a storage whose writes a simulation can tear, damage or lose.
+pub(crate) fn storage(file: File) -> io::Result<Box<dyn StorageBackend>> {
+    #[cfg(feature = "test-util")]
+    if let Some(disk) = SimulatedDisk::current() {
+        return Ok(Box::new(disk.open(file)?));
+    }
+    Ok(Box::new(FileBackend::new(file)))
+}
+
+/// Drops a file from the kernel's cache after a sequential read. The kernel caches such a read in
+/// large folios, and handles a whole folio at each later write of one page.
+pub(crate) fn drop_all_cached(path: &Path) {
+    drop_cached(path, 0..path.metadata().map_or(0, |it| it.len()));
+}
+
 /// Drops a file from the kernel's cache, so that the check of the database reads what is really on
 /// the disk. After a failed sync, the cache still has the bytes that could not be written, and
 /// treats them as written. The file is synced first, because the kernel does not drop dirty pages.

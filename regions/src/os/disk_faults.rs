@@ -102,7 +102,7 @@ impl DiskFaults {
         self.overwritten.push_back((Arc::clone(file), offset, page));
     }
 
-    /// Damages one of the redb files in `dir`. Returns a text that says where the damage is.
+    /// Damages one of the data files in `dir`. Returns a text that says where the damage is.
     pub(super) fn damage(&mut self, dir: &Path, damage: DiskDamage) -> io::Result<String> {
         const NOTHING: &str = "nothing, as it has no data";
         if damage == DiskDamage::StalePage {
@@ -112,7 +112,7 @@ impl DiskFaults {
             file.write_all_at(old, *offset)?;
             return Ok(format!("the page at byte {offset}"));
         }
-        let names = ["quorate.redb", "records.redb"].into_iter();
+        let names = ["quorate.redb", "raft.log", "records.redb"].into_iter();
         let names: Vec<_> = names.filter(|it| dir.join(it).exists()).collect();
         let Some(name) = one_of(&names) else {
             return Ok(NOTHING.to_owned());

@@ -1,7 +1,7 @@
 //! The disk of a simulated machine. It uses real files, and records every change that a loss of
 //! power may undo.
 //!
-//! At a loss of power, chance decides for each sector that redb has written since the last sync of
+//! At a loss of power, chance decides for each sector that was written since the last sync of
 //! its file whether the write is kept or lost. The same goes for the growth of a file, and for the
 //! file names that have changed since the last sync of the directory. A sector is never torn, and a
 //! truncation is never undone. Synced data changes only by the [faults](super::disk_faults) that a
@@ -48,7 +48,13 @@ struct DiskState {
     /// The changes since the last sync of their files, the oldest first.
     unsynced: Vec<(u64, Arc<File>, Undo)>,
     faults: DiskFaults,
+    /// The number of writes and syncs that come before a fault, and the function that causes it.
+    #[cfg(test)]
+    planned: Option<(u64, PlannedFault)>,
 }
+
+#[cfg(test)]
+pub(crate) type PlannedFault = fn(&SimulatedDisk);
 
 #[derive(Debug)]
 enum Undo {
@@ -93,6 +99,28 @@ impl SimulatedDisk {
     /// Turns the machine off at its next sync, which is the worst moment.
     pub(crate) fn fail_at_next_sync(&self) {
         self.state.lock().is_failing = true;
+    }
+
+    /// Calls `fault` after so many further writes and syncs of files.
+    #[cfg(test)]
+    pub(crate) fn plan_fault(&self, operations: u64, fault: PlannedFault) {
+        self.state.lock().planned = Some((operations, fault));
+    }
+
+    /// Cancels the planned fault. Returns whether it was still to come.
+    #[cfg(test)]
+    pub(crate) fn cancel_fault(&self) -> bool {
+        self.state.lock().planned.take().is_some()
+    }
+
+    #[cfg(test)]
+    fn count_operation(&self) {
+        let planned = self.state.lock().planned.take();
+        match planned {
+            Some((0, fault)) => fault(self),
+            Some((left, fault)) => self.plan_fault(left - 1, fault),
+            None => {}
+        }
     }
 
     /// Undoes a random part of the changes that were not synced. The machine must be off.
@@ -202,6 +230,8 @@ impl SimulatedFile {
     /// Fails if the process that opened the file has ended. The destructors of a simulated process
     /// still run after its crash, and would otherwise close the file cleanly.
     fn check_process(&self) -> io::Result<()> {
+        #[cfg(test)]
+        self.disk.count_operation();
         let is_alive =
             self.disk.state.lock().process == self.process && self.disk.host.is_running();
         is_alive.then_some(()).ok_or_else(killed)

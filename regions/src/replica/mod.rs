@@ -1,7 +1,7 @@
 //! A node's replica of its region: the lease acceptor and the records, replicated by Raft.
 //!
 //! [`DataDir`] is a node's data directory, and [`Replica`] is its running replica. The *engine*
-//! (openraft, with its log and snapshots in redb) is private to this module, so that it can be
+//! (openraft, with its log and its snapshots) is private to this module, so that it can be
 //! replaced. The *acceptor* is the replicated state that decides about leases. A *thin* replica is
 //! a learner that keeps no records.
 //!
@@ -9,7 +9,7 @@
 //! - `departures`: the removal of learners that have left.
 //! - `requests`: how the leader answers a request, and puts it into the log.
 //! - `raft`: the log, the applied state, and calls between replicas.
-//! - `disk`: the files `quorate.redb` and `records.redb`.
+//! - `disk`: the files `quorate.redb`, `raft.log` and `records.redb`.
 //! - `region_state`: the state to which entries apply; `formats` chooses the version to write.
 //! - `doubts`: the replicas that may have lost entries.
 //! - `transport`, `memory_network`: the interface for calls, and its implementation for tests.

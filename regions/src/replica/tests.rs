@@ -245,7 +245,7 @@ async fn a_log_with_a_hole_is_refused() {
         writer.entry(&entry).expect("an entry has an encoding")
     };
     writer
-        .write(vec![blank(1), blank(2), blank(4)])
+        .append(vec![blank(1), blank(2), blank(4)])
         .await
         .expect("the disk works");
     writer.close().await;

@@ -14,7 +14,8 @@ use crate::Outcome;
 use crate::sweeps::{REGIONS, run_command};
 
 pub(super) static NOTES: Name<Note> = Name::new("notes");
-pub(super) const LOG: &str = "quorate.redb";
+pub(super) const IDENTITY: &str = "quorate.redb";
+pub(super) const LOG: &str = "raft.log";
 pub(super) const RECORDS: &str = "records.redb";
 /// Longer than the pause of the scrub and its pass over small files.
 pub(super) const SCRUB_TIME: Duration = Duration::from_secs(75);
@@ -59,10 +60,9 @@ impl Notes {
         }
         // An erasure moves the records from the log to their own file.
         first.keyed(NOTES).forget("nobody").await?;
-        while cluster
-            .nodes()
-            .any(|it| !places(it, LOG, "cold").is_empty())
-        {
+        let has_cold = |node| !places(node, LOG, "cold").is_empty();
+        for round in (0..).take_while(|_| cluster.nodes().any(has_cold)) {
+            assert!(round < 10, "an erasure has left old entries in the log");
             cluster.pass(ERASURE_PAUSE).await;
             sleep(Duration::from_secs(2)).await;
         }

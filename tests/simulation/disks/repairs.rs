@@ -9,11 +9,13 @@ use quorate_regions::testing::DiskFailure;
 use tokio::time::sleep;
 
 use super::notes::{
-    ERASURE_PAUSE, LOG, NOTES, Notes, RECORDS, SCRUB_TIME, change_balance, has_set_aside,
-    last_repair, overwrite, path, while_it_waits,
+    ERASURE_PAUSE, IDENTITY, LOG, NOTES, Notes, RECORDS, SCRUB_TIME, change_balance, has_set_aside,
+    last_repair, overwrite, path, text_of, while_it_waits,
 };
 use crate::Outcome;
 use crate::planted::is_found;
+
+const HAS_STARTED: &str = "damaged node has started";
 
 fn run(scenario: impl AsyncFn() -> Outcome + Sync) {
     Simulation::new().seeds(1).replays(0).run(scenario);
@@ -59,17 +61,26 @@ async fn unread_damage() -> Outcome {
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
 fn an_only_voter_keeps_its_damaged_files_until_the_loss_is_confirmed_as_the_status_says() {
-    run(only_voter);
+    run(damaged_log);
+    run(damaged_records);
 }
 
-async fn only_voter() -> Outcome {
+async fn damaged_log() -> Outcome {
+    only_voter(LOG, "warm").await
+}
+
+async fn damaged_records() -> Outcome {
+    only_voter(RECORDS, "cold").await
+}
+
+async fn only_voter(file: &str, key: &str) -> Outcome {
     let notes = Notes::start(&[1, 1, 1]).await?;
     let damaged = notes.east(0);
     damaged.leave().await?;
-    change_balance(damaged, LOG, "warm");
+    change_balance(damaged, file, key);
     let status = while_it_waits(damaged, notes.status_with("lost_group")).await;
     assert!(
-        status.contains("east/n0: the data directory is damaged (quorate.redb")
+        status.contains(&format!("east/n0: the data directory is damaged ({file}"))
             && !status.contains("the network"),
         "{status}"
     );
@@ -80,13 +91,28 @@ async fn only_voter() -> Outcome {
 }
 
 #[test]
+fn a_changed_last_batch_is_not_taken_for_a_torn_one_after_a_loss_of_power() {
+    run(damaged_last_batch);
+}
+
+async fn damaged_last_batch() -> Outcome {
+    let notes = Notes::start(&[1]).await?;
+    let damaged = notes.east(0);
+    notes.append(damaged, "last", &text_of("last")).await?;
+    damaged.lose_power().await;
+    change_balance(damaged, LOG, "last");
+    while_it_waits(damaged, notes.status_with("is damaged (raft.log")).await;
+    Ok(())
+}
+
+#[test]
 fn a_data_file_that_has_lost_all_its_bytes_starts_no_empty_cluster() {
     run(async || {
         let notes = Notes::start(&[1]).await?;
         let damaged = notes.east(0);
         damaged.leave().await?;
         fs::remove_file(path(damaged, RECORDS))?;
-        fs::write(path(damaged, LOG), [])?;
+        fs::write(path(damaged, IDENTITY), [])?;
         while_it_waits(damaged, notes.status_with("is missing or blank")).await;
         Ok(())
     });
@@ -94,7 +120,7 @@ fn a_data_file_that_has_lost_all_its_bytes_starts_no_empty_cluster() {
 
 #[test]
 fn a_file_that_is_deleted_under_an_only_voter_is_named_while_a_backup_is_still_possible() {
-    for file in [LOG, RECORDS] {
+    for file in [IDENTITY, LOG, RECORDS] {
         run(async || {
             let notes = Notes::start(&[1]).await?;
             let node = notes.east(0);
@@ -229,11 +255,30 @@ async fn interrupted_repair() -> Outcome {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_pages_that_are_trusted() {
+    is_found(Mutation::TrustsPages, damaged_records, HAS_STARTED);
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_blocks_of_the_log_that_are_trusted() {
+    is_found(Mutation::TrustsLogBlocks, damaged_log, HAS_STARTED);
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_damage_that_is_taken_for_a_tear() {
     is_found(
-        Mutation::TrustsPages,
-        only_voter,
-        "damaged node has started",
+        Mutation::TakesDamageForTear,
+        damaged_last_batch,
+        HAS_STARTED,
     );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_freed_blocks_that_are_not_erased() {
+    let start = async || Notes::start(&[1]).await.map(drop);
+    is_found(Mutation::KeepsFreedBlocks, start, "has left old entries");
 }
 
 #[test]
@@ -245,7 +290,7 @@ fn finds_a_missing_scrub() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_repair_without_a_proof() {
-    is_found(Mutation::RepairsWithoutProof, only_voter, "was given up");
+    is_found(Mutation::RepairsWithoutProof, damaged_log, "was given up");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //!
 //! Each damage prints a line that begins with `damage:` and ends with its outcome.
 
+use std::fs;
 use std::time::Duration;
 
 use quorate::testing::{Simulation, random_below};
@@ -9,7 +10,7 @@ use quorate_regions::cli::Exit;
 use quorate_regions::testing::{DiskDamage, TestClusterError, TestNode};
 use tokio::time::sleep;
 
-use super::notes::{Notes, SCRUB_TIME, last_repair, while_it_waits};
+use super::notes::{LOG, Notes, SCRUB_TIME, last_repair, path, while_it_waits};
 use crate::sweeps::run_command;
 use crate::{Outcome, one_of};
 
@@ -61,9 +62,11 @@ async fn damage(notes: &Notes, node: &TestNode) -> Outcome {
         "turned off" => node.lose_power().await,
         _ => {}
     }
+    let log_mib = fs::metadata(path(node, LOG))?.len() >> 20;
     node.damage_disk(damage);
     let refusal = if node.is_running() {
-        sleep(SCRUB_TIME + Duration::from_secs(15)).await;
+        // The scrub reads 1 MiB a second, and may have to end one pass before it begins the next.
+        sleep(SCRUB_TIME + Duration::from_secs(15 + 2 * log_mib)).await;
         let (exit, status) = run_command(node, "status").await;
         (exit != Exit::Well && status.contains("lost_group")).then_some(status)
     } else {

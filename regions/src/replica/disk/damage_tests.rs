@@ -19,17 +19,17 @@ use crate::replica::raft::{LogEntry, SnapshotMeta, Types, Vote, encoded};
 use super::*;
 
 const PAGE_BYTES: usize = 4_096;
-const FILES: [&str; 2] = [FILE, RECORDS_FILE];
+const FILES: [&str; 3] = [FILE, LOG_FILE, RECORDS_FILE];
 const KEYS: u32 = 600;
 const ROUNDS: u32 = 4;
 const ENTRIES_PER_ROUND: u64 = 300;
 
-/// The vote and the entries of `quorate.redb`.
+/// The vote of `quorate.redb`, and the entries of the log.
 type LogContents = (Option<Vote>, Vec<LogEntry>);
 /// The acceptor of `records.redb`, the rows of a scan, and the answers to a lookup of each key.
 type RowContents = (Bytes, Vec<Row>, Vec<Option<Bytes>>);
-/// The bytes of both files.
-type Image = [Vec<u8>; 2];
+/// The bytes of all files.
+type Image = [Vec<u8>; 3];
 
 /// The contents after each commit, and copies of the files at three moments.
 #[derive(Default)]
@@ -145,23 +145,23 @@ async fn write_history(path: &Path) -> History {
         formed: Some(formed),
     };
     dir.save_formation(formation).await.unwrap();
+    dir.writer().formats().follow(FormatVersion::LOG_FILE);
     let mut entries = Vec::new();
     for round in 1..=ROUNDS {
         history.older = image();
         let (writer, term) = (dir.writer(), u64::from(round));
         let vote = Vote::new(term, RaftId(1));
-        let mut writes = vec![
-            writer
-                .put(DiskKey::Vote, &encoded::Vote::from(vote))
-                .unwrap(),
-        ];
+        let put = writer.put(DiskKey::Vote, &encoded::Vote::from(vote));
+        writer.write(vec![put.unwrap()]).await.unwrap();
+        history.logs.push((Some(vote), entries.clone()));
+        let mut writes = Vec::new();
         for _ in 0..ENTRIES_PER_ROUND {
             let log_id = openraft::testing::log_id::<Types>(term, RaftId(1), entries.len() as u64);
             let payload = EntryPayload::Blank;
             entries.push(LogEntry { log_id, payload });
             writes.push(writer.entry(&entries[entries.len() - 1]).unwrap());
         }
-        writer.write(writes).await.unwrap();
+        writer.append(writes).await.unwrap();
         history.logs.push((Some(vote), entries.clone()));
         history
             .rows
@@ -219,7 +219,7 @@ fn key(number: u32) -> Bytes {
     format!("customer-{number:04}").into()
 }
 
-fn owner() -> DataDirOwner {
+pub(super) fn owner() -> DataDirOwner {
     DataDirOwner {
         cluster: "shop".into(),
         region: "east".parse().unwrap(),

@@ -16,7 +16,7 @@ use crate::id::{ProcessId, RaftGroupId};
 use crate::os::disk::sync_dir;
 
 use super::super::error::OpenError;
-use super::{Damage, DataDir, DataDirOwner, DiskRoom, FILE, RECORDS_FILE, group_note};
+use super::{Damage, DataDir, DataDirOwner, DiskRoom, FILE, LOG_FILE, RECORDS_FILE, group_note};
 
 /// The extension of a file that is set aside.
 const SET_ASIDE: &str = "damaged";
@@ -173,8 +173,8 @@ pub(in super::super) fn delete_set_aside(dir: &Path) -> io::Result<()> {
 }
 
 /// Returns the path of each file of a replica, and its path once it is set aside.
-fn files(dir: &Path) -> [(PathBuf, PathBuf); 2] {
-    [RECORDS_FILE, FILE].map(|name| {
+fn files(dir: &Path) -> [(PathBuf, PathBuf); 3] {
+    [RECORDS_FILE, LOG_FILE, FILE].map(|name| {
         (
             dir.join(name),
             dir.join(name).with_added_extension(SET_ASIDE),

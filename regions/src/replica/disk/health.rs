@@ -10,6 +10,8 @@ use tokio::sync::watch;
 
 use quorate_protocol::controller::StopCause;
 
+use super::log::DamagedBlock;
+
 const EXPOSED: &str =
     "all users of its machine can read its data; run `chmod -R o=` on its data directory";
 
@@ -66,7 +68,7 @@ impl DiskHealth {
         self.damage.send_modify(|first| {
             first.get_or_insert_with(|| Damage {
                 what: format!("{file}: {error}").into(),
-                is_in_page: DamagedPage::has_caused(error),
+                is_in_page: DamagedPage::has_caused(error) || DamagedBlock::has_caused(error),
             });
         });
     }

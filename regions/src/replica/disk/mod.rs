@@ -1,11 +1,12 @@
 //! A node's data directory. The file `quorate.redb` has the node's identity, the state of its
-//! region's formation, and the log and vote of the Raft group. It also has the Raft snapshot until
-//! the region has records. From then on, the snapshot is in [`records.redb`](rows).
+//! region's formation, and the vote of the Raft group, whose log is in [`raft.log`](log). It also
+//! has the Raft snapshot until the region has records. From then on, the snapshot is in
+//! [`records.redb`](rows).
 //!
-//! One process at a time can open the directory. All writes to `quorate.redb` go through one
-//! thread (`writer`), in order, and a write is on disk before it is confirmed
-//! (L25). `deletions` notes that the files have the bytes of deleted
-//! keys, and `rewrite` replaces `quorate.redb` by a copy without them.
+//! One process at a time can open the directory. All writes to `quorate.redb` and to the log
+//! (`files`) go through one thread (`writer`), in order, and a write is on disk before it is
+//! confirmed (L25). `deletions` notes that the files have the bytes of deleted keys, and `rewrite`
+//! replaces `quorate.redb` by a copy without them. `upgrade` has the log of earlier formats.
 //!
 //! Each page is checked when it is read. `health` collects the problems found, `damaged` handles a
 //! directory that has failed its check, and `group_note` remembers the Raft group of such a
@@ -18,13 +19,18 @@ mod damage_tests;
 mod damaged;
 mod database;
 mod deletions;
+#[cfg(all(test, feature = "test-util", target_os = "linux"))]
+mod fault_tests;
+mod files;
 mod group_note;
 mod health;
+mod log;
 mod new_file;
 pub(crate) mod private_file;
 mod rewrite;
 mod rows;
 mod tables;
+mod upgrade;
 mod write;
 mod writer;
 
@@ -40,9 +46,12 @@ pub(super) use damaged::{delete_set_aside, has_set_aside};
 pub(crate) use database::FILE;
 pub(super) use deletions::Deletions;
 pub(crate) use health::Damage;
+#[cfg(test)]
+pub(super) use log::LogLayout;
+pub(super) use log::{FILE as LOG_FILE, Upkeep};
 pub(super) use new_file::TemporaryPath;
 pub(super) use tables::{DiskKey, StoredRaftState};
-pub(super) use write::Write;
+pub(super) use write::{LogWrite, Write};
 pub(super) use writer::{Writer, closed, io_error};
 
 use std::io;
@@ -58,6 +67,7 @@ use crate::os::disk::CheckedDatabase;
 
 use super::error::OpenError;
 use commit_mark::CommitMark;
+use files::OpenedFiles;
 use writer::invalid;
 
 /// The node to which a data directory belongs.
@@ -122,7 +132,7 @@ impl DataDir {
         database: CheckedDatabase,
         process: ProcessId,
     ) -> Result<Self, OpenError> {
-        let (disk, formation, mut stored) = tables::load(path, &owner, &database)?;
+        let (disk, formation, mut stored, log) = tables::load(path, &owner, &database)?;
         let (records, checkpoint) = RecordsFile::open(path, disk, stored.discarded)?;
         let joined = stored.continue_from(checkpoint, formation.formed.is_some());
         joined.map_err(|what| OpenError::Damaged {
@@ -136,7 +146,17 @@ impl DataDir {
         };
         let mut mark = CommitMark::new(disk, process);
         let marked = mark.read();
-        // The file may be one commit ahead of the mark, if a process died between the two writes.
+        if !stored.torn.is_empty() && marked.is_some_and(|it| it.0 == stored.commits + 1) {
+            return Err(OpenError::Damaged {
+                path: path.into(),
+                what: format!("{LOG_FILE}: a part of its last batch is lost"),
+            });
+        }
+        match &log {
+            Some(log) => log.clear_torn(&stored.torn).map_err(unwritable)?,
+            None => drop(TemporaryPath(path.join(LOG_FILE))),
+        }
+        // The files may be one commit ahead of the mark, if a process died between the two writes.
         let is_newest =
             marked.is_some_and(|(commits, _)| (commits..=commits + 1).contains(&stored.commits));
         let is_proved = formation.formed.is_none() || is_newest;
@@ -150,8 +170,13 @@ impl DataDir {
             mark.remove();
             getrandom::fill(&mut start).map_err(|error| unwritable(error.into()))?;
         }
-        let writer = Writer::start(database, records, stored.version, stored.commits, mark);
-        let writer = writer.map_err(unwritable)?;
+        let opened = OpenedFiles {
+            database,
+            log,
+            commits: stored.commits,
+            mark,
+        };
+        let writer = Writer::start(opened, records, stored.version).map_err(unwritable)?;
         if is_proved {
             writer.prove();
         }

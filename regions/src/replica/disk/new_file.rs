@@ -24,6 +24,11 @@ impl TemporaryPath {
         }
         Ok((path, file))
     }
+
+    /// Keeps the file under its present name.
+    pub(super) fn keep(mut self) {
+        self.0.clear();
+    }
 }
 
 impl Drop for TemporaryPath {

@@ -1,4 +1,4 @@
-//! Replaces `quorate.redb` by a copy of its live contents, which has no bytes of removed entries.
+//! Replaces `quorate.redb` by a copy of its live contents, which has no bytes of removed values.
 //!
 //! The copy is complete and on disk before it is renamed to `quorate.redb`. So a crash leaves
 //! either the old file or the copy, and both have the same contents.
@@ -13,7 +13,8 @@ use crate::os::disk::CheckedDatabase;
 
 use super::database::{FILE, builder};
 use super::new_file::TemporaryPath;
-use super::tables::{DiskKey, LOG, VALUES};
+use super::tables::{DiskKey, VALUES};
+use super::upgrade;
 use super::write::put_snapshot;
 use super::writer::io_error;
 
@@ -39,7 +40,9 @@ pub(super) fn replace_by_copy(dir: &Path, database: &Database) -> io::Result<Che
 }
 
 fn fill(copy: &Database, database: &Database) -> Result<(), redb::Error> {
-    let (from, to) = (database.begin_read()?, copy.begin_write()?);
+    let (from, mut to) = (database.begin_read()?, copy.begin_write()?);
+    // Otherwise redb would take damage for an unfinished commit, and go back to the empty file.
+    to.set_two_phase_commit(true);
     {
         let (old_values, mut values) = (from.open_table(VALUES)?, to.open_table(VALUES)?);
         for row in old_values.iter()? {
@@ -50,11 +53,7 @@ fn fill(copy: &Database, database: &Database) -> Result<(), redb::Error> {
                 values.insert(key.value(), value.value())?;
             }
         }
-        let (old_log, mut log) = (from.open_table(LOG)?, to.open_table(LOG)?);
-        for row in old_log.iter()? {
-            let (index, entry) = row?;
-            log.insert(index.value(), entry.value())?;
-        }
     }
+    upgrade::copy(&from, &to)?;
     Ok(to.commit()?)
 }

@@ -3,10 +3,12 @@
 //! Each value begins with its own [format version](crate::format).
 
 use std::collections::BTreeMap;
+use std::io;
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
 
-use redb::{Database, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition, TableError};
+use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, TableError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -15,13 +17,14 @@ use crate::formation::{DiskId, FormationState};
 
 use super::super::error::OpenError;
 use super::super::raft::{LogEntry, LogId, Vote, encoded};
-use super::DataDirOwner;
+use super::log::{self, LogFile, LogLayout};
 use super::rows::Checkpoint;
+use super::upgrade;
+use super::{DataDirOwner, FILE, group_note};
+use crate::os::disk::{drop_all_cached, open_storage};
 
 /// The table of single values.
 pub(super) const VALUES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("values");
-/// The table of log entries by index.
-pub(super) const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 
 /// The keys of the single values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,13 +37,15 @@ pub(in super::super) enum DiskKey {
     FormationState,
     /// The Raft vote.
     Vote,
-    /// The last log id that is known to be committed. It may be out of date.
+    /// The last log id that was known to be committed while the log was a table.
     Committed,
     /// The last log id that was purged.
     Purged,
     /// The newest snapshot, while the region has no records.
     Snapshot,
-    /// The number of commits to this file.
+    /// [`LogLayout`], from the time at which the log has its own file.
+    LogLayout,
+    /// The number of the last commit to this file.
     Commits,
     /// The [`DiskId`] of a replica that was discarded. The next start removes its `records.redb`.
     Discarded,
@@ -61,6 +66,7 @@ impl DiskKey {
             Self::Committed => "committed",
             Self::Purged => "purged",
             Self::Snapshot => "snapshot",
+            Self::LogLayout => "log_layout",
             Self::Commits => "commits",
             Self::Discarded => "discarded",
             Self::Deletions => "deletions",
@@ -81,8 +87,10 @@ pub(in super::super) struct StoredRaftState {
     pub(in super::super) snapshot: Option<Checkpoint>,
     pub(in super::super) has_deletions: bool,
     pub(in super::super) weekly_erasure: Option<Duration>,
-    /// The number of commits to the file.
+    /// The number of commits to `quorate.redb` and to the log together.
     pub(super) commits: u64,
+    /// The blocks of a last batch that is not complete.
+    pub(super) torn: Vec<u64>,
     pub(super) discarded: Option<DiskId>,
 }
 
@@ -119,18 +127,21 @@ impl StoredRaftState {
     }
 }
 
-/// Reads the whole file. An empty file is first initialised for `owner`.
+/// Reads the whole file and the log. An empty file is first initialised for `owner`.
 pub(super) fn load(
     path: &Path,
     owner: &DataDirOwner,
     database: &Database,
-) -> Result<(DiskId, FormationState, StoredRaftState), OpenError> {
+) -> Result<(DiskId, FormationState, StoredRaftState, Option<LogFile>), OpenError> {
     let damaged = |what: String| OpenError::Damaged {
         path: path.into(),
         what,
     };
     let mut values = read_values(database).map_err(|error| damaged(error.to_string()))?;
     if values.is_empty() {
+        if group_note::exists(path) {
+            return Err(damaged(format!("{FILE} has lost its contents")));
+        }
         values = initialize(owner, database).map_err(|error| unwritable(path, error))?;
     }
 
@@ -158,12 +169,18 @@ pub(super) fn load(
         weekly_erasure: values.get(DiskKey::WeeklyErasure)?,
         discarded: values.get(DiskKey::Discarded)?,
         commits: values.get(DiskKey::Commits)?.unwrap_or(0),
+        torn: Vec::new(),
     };
-    let log = open_log(database).map_err(|error| damaged(error.to_string()))?;
-    for row in log.iter().map_err(|error| damaged(error.to_string()))? {
-        let (index, bytes) = row.map_err(|error| damaged(error.to_string()))?;
-        let (index, bytes) = (index.value(), bytes.value());
-        let entry: encoded::Entry = values.decode(bytes, || format!("entry {index} of the log"))?;
+    let disk = values.need(DiskKey::Disk)?;
+    let log = match values.get(DiskKey::LogLayout)? {
+        Some(layout) => Some(open_log(disk, layout, &mut values, &mut stored)?),
+        None => None,
+    };
+    let unreadable = |error: io::Error| damaged(error.to_string());
+    for entry in entries(database, log.as_ref(), 0..=u64::MAX).map_err(unreadable)? {
+        let (index, bytes) = entry.map_err(unreadable)?;
+        let entry: encoded::Entry =
+            values.decode(&bytes, || format!("entry {index} of the log"))?;
         let entry = LogEntry::from(entry);
         let expected = stored.entries.last().map_or(index, |(id, _)| id.index + 1);
         if index != expected || index != entry.log_id.index {
@@ -171,12 +188,49 @@ pub(super) fn load(
         }
         stored.entries.push((entry.log_id, bytes.len()));
     }
-    let (disk, formation) = (
-        values.need(DiskKey::Disk)?,
-        values.need(DiskKey::FormationState)?,
-    );
+    drop_all_cached(&path.join(log::FILE));
+    let formation = values.need(DiskKey::FormationState)?;
     stored.version = values.newest;
-    Ok((disk, formation, stored))
+    Ok((disk, formation, stored, log))
+}
+
+/// Returns the index and the bytes of each log entry within `indexes`.
+pub(super) fn entries<'a>(
+    database: &Database,
+    log: Option<&'a LogFile>,
+    indexes: RangeInclusive<u64>,
+) -> io::Result<Entries<'a>> {
+    Ok(match log {
+        Some(log) => Box::new(log.entries(indexes)),
+        None => Box::new(upgrade::entries(database, indexes)?),
+    })
+}
+
+type Entries<'a> = Box<dyn Iterator<Item = io::Result<(u64, Vec<u8>)>> + 'a>;
+
+/// Opens `raft.log`, and adds to `stored` what its newest batches say.
+fn open_log(
+    disk: DiskId,
+    layout: LogLayout,
+    values: &mut Values<'_>,
+    stored: &mut StoredRaftState,
+) -> Result<LogFile, OpenError> {
+    let opened = open_storage(&values.path.join(log::FILE));
+    let opened = opened.and_then(|it| LogFile::open(it, disk, layout, stored.commits));
+    let (mut log, replay) = opened.map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => values.damaged(format!("{} is missing", log::FILE)),
+        io::ErrorKind::InvalidData => values.damaged(format!("{}: {error}", log::FILE)),
+        _ => unwritable(values.path, error.into()),
+    })?;
+    if let Some(id) = replay.committed {
+        let id: encoded::LogId = values.decode(&id, || DiskKey::Committed.name().into())?;
+        stored.committed = Some(id.into());
+    }
+    if let Some(purged) = stored.purged {
+        log.forget_up_to(purged.index);
+    }
+    (stored.commits, stored.torn) = (replay.commits, replay.torn);
+    Ok(log)
 }
 
 type ValueMap = BTreeMap<String, Vec<u8>>;
@@ -266,12 +320,6 @@ fn read_values(database: &Database) -> Result<ValueMap, redb::Error> {
     Ok(values)
 }
 
-pub(super) fn open_log(
-    database: &Database,
-) -> Result<ReadOnlyTable<u64, &'static [u8]>, redb::Error> {
-    Ok(database.begin_read()?.open_table(LOG)?)
-}
-
 /// Writes the identity of a new data directory, which never changes afterwards.
 fn initialize(owner: &DataDirOwner, database: &Database) -> Result<ValueMap, redb::Error> {
     let mut disk = [0; 16];
@@ -293,7 +341,7 @@ fn initialize(owner: &DataDirOwner, database: &Database) -> Result<ValueMap, red
         for (key, value) in &values {
             table.insert(key.as_str(), value.as_slice())?;
         }
-        write.open_table(LOG)?;
+        write.open_table(upgrade::LOG)?;
     }
     write.commit()?;
     Ok(values)
@@ -307,7 +355,7 @@ pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 fn unwritable(path: &Path, error: redb::Error) -> OpenError {
     let source = match error {
         redb::Error::Io(source) => source,
-        other => std::io::Error::other(other),
+        other => io::Error::other(other),
     };
     OpenError::NotUsable {
         path: path.into(),

@@ -1,62 +1,63 @@
-//! [`Write`]: one change of `quorate.redb`, and the code that applies it to the tables.
+//! The changes of a data directory: [`Write`] for a single value, and [`LogWrite`] for the log.
 
 use redb::{Table, WriteTransaction};
 
-use super::tables::{DiskKey, LOG, VALUES};
+use super::tables::{DiskKey, VALUES};
 
 /// The size of a page in redb.
 const PAGE_BYTES: usize = 4_096;
 
-/// A change of the data file.
+/// A change of `quorate.redb`.
 pub(in super::super) enum Write {
     /// Sets a single value.
     Put(DiskKey, Vec<u8>),
     /// Removes a single value.
     Remove(DiskKey),
-    /// Adds an entry to the log.
-    Entry(u64, Vec<u8>),
-    /// Removes all log entries from this index on.
-    TruncateFrom(u64),
-    /// Removes all log entries up to this index.
-    PurgeUpTo(u64),
+    /// Removes all log entries up to this index, and stores the encoded id of that entry.
+    Purge(u64, Vec<u8>),
     /// Removes the whole Raft state.
     RemoveRaftState,
 }
 
-impl Write {
-    /// Returns the size of the value or entry.
+/// A change at the end of the log.
+pub(in super::super) enum LogWrite {
+    /// Adds an entry.
+    Entry(u64, Vec<u8>),
+    /// Removes all entries from this index on.
+    TruncateFrom(u64),
+    /// Notes the id of the last entry that is known to be committed.
+    Committed(Vec<u8>),
+}
+
+impl LogWrite {
+    /// Returns the size of the entry or id.
     pub(in super::super) fn bytes(&self) -> usize {
         match self {
-            Self::Put(_, bytes) | Self::Entry(_, bytes) => bytes.len(),
-            Self::Remove(_)
-            | Self::TruncateFrom(_)
-            | Self::PurgeUpTo(_)
-            | Self::RemoveRaftState => 0,
+            Self::Entry(_, bytes) | Self::Committed(bytes) => bytes.len(),
+            Self::TruncateFrom(_) => 0,
         }
     }
 }
 
-pub(super) fn apply(transaction: &WriteTransaction, writes: Vec<Write>) -> Result<(), redb::Error> {
+/// Changes the single values. The caller removes the entries of the log.
+pub(super) fn apply(transaction: &WriteTransaction, writes: &[Write]) -> Result<(), redb::Error> {
     let mut values = transaction.open_table(VALUES)?;
-    let mut log = transaction.open_table(LOG)?;
     for write in writes {
         match write {
-            Write::Put(DiskKey::Snapshot, value) => put_snapshot(&mut values, &value)?,
+            Write::Put(DiskKey::Snapshot, value) => put_snapshot(&mut values, value)?,
             Write::Put(key, value) => drop(values.insert(key.name(), value.as_slice())?),
             Write::Remove(key) => drop(values.remove(key.name())?),
-            Write::Entry(index, entry) => drop(log.insert(index, entry.as_slice())?),
-            Write::TruncateFrom(first) => log.retain_in(first.., |_, _| false)?,
-            Write::PurgeUpTo(last) => log.retain_in(..=last, |_, _| false)?,
+            Write::Purge(_, id) => drop(values.insert(DiskKey::Purged.name(), id.as_slice())?),
             Write::RemoveRaftState => {
                 for key in [
                     DiskKey::Vote,
                     DiskKey::Committed,
                     DiskKey::Purged,
                     DiskKey::Snapshot,
+                    DiskKey::LogLayout,
                 ] {
                     drop(values.remove(key.name())?);
                 }
-                log.retain(|_, _| false)?;
             }
         }
     }
@@ -105,7 +106,7 @@ mod tests {
             (DiskKey::Snapshot, 1 << 20),
         ];
         let writes = sizes.map(|(key, bytes)| Write::Put(key, vec![7; bytes]));
-        apply(&transaction, writes.into()).unwrap();
+        apply(&transaction, &writes).unwrap();
         let values = transaction.open_table(VALUES).unwrap();
         assert_eq!(values.len().unwrap(), 3);
         assert_eq!(values.stats().unwrap().leaf_pages(), 3);

@@ -1,8 +1,8 @@
-//! The thread that writes to `quorate.redb`, and reads the log entries that are not in memory.
+//! The thread that writes to `quorate.redb` and `raft.log`, and reads the log entries that are not
+//! in memory.
 //!
-//! It writes in the order of the requests, and syncs all waiting requests together. After a failure
-//! it refuses every further write. After a failed sync nothing is certain about the disk, and a
-//! later sync that succeeds proves nothing: the kernel may have dropped the pages.
+//! It works in the order of the requests. The changes of the log that wait together share one
+//! batch, and so one sync.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -11,23 +11,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use quorate::host::{CheckedFile, Mutex, spawn_disk_work};
-use redb::ReadableTable as _;
 use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::format::{self, FormatVersion};
-use crate::mutations::Mutation;
-use crate::os::disk::CheckedDatabase;
 
 use super::super::formats::Formats;
 use super::super::raft::{LogEntry, encoded};
-use super::commit_mark::CommitMark;
-use super::database::FILE;
+use super::files::{DataFiles, OpenedFiles};
 use super::health::DiskHealth;
-use super::rewrite::replace_by_copy;
+use super::log::Upkeep;
 use super::rows::RecordsFile;
-use super::tables::{DiskKey, open_log};
-use super::write::{Write, apply};
+use super::tables::DiskKey;
+use super::write::{LogWrite, Write};
 
 /// The most jobs that wait for the disk. When the queue is full, callers wait.
 const JOBS_MAX: usize = 1_024;
@@ -38,14 +34,8 @@ const JOBS_TOGETHER_MAX: usize = 64;
 type OnWritten = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 enum Job {
-    Write(Vec<Write>, OnWritten),
-    Read(
-        RangeInclusive<u64>,
-        oneshot::Sender<io::Result<Vec<LogEntry>>>,
-    ),
-    /// Replaces the file by a copy. The caller gets the old file to close, because closing it on
-    /// the writing thread would delay writes.
-    Rewrite(oneshot::Sender<io::Result<CheckedDatabase>>),
+    Append(Vec<LogWrite>, OnWritten),
+    Run(Box<dyn FnOnce(&mut DataFiles) + Send>),
     Close(oneshot::Sender<()>),
 }
 
@@ -54,77 +44,62 @@ enum Job {
 #[derive(Clone)]
 pub(in super::super) struct Writer {
     jobs: mpsc::Sender<Job>,
-    formats: Arc<Formats>,
-    records: Arc<RecordsFile>,
     shared: Arc<Shared>,
 }
 
 /// The values that the thread shares with its callers.
-struct Shared {
-    is_proved: AtomicBool,
-    health: DiskHealth,
-    /// The checksums of the present file.
-    checksums: Mutex<CheckedFile>,
+pub(super) struct Shared {
+    pub(super) formats: Arc<Formats>,
+    pub(super) records: Arc<RecordsFile>,
+    pub(super) is_proved: AtomicBool,
+    pub(super) health: DiskHealth,
+    /// The checksums of the present `quorate.redb`.
+    pub(super) checksums: Mutex<CheckedFile>,
 }
 
 impl Writer {
-    /// Starts the thread. `on_disk` is the newest format version among the values in the file, and
-    /// `commits` is the file's number of commits.
+    /// Starts the thread. `on_disk` is the newest format version among the values in the files.
     pub(super) fn start(
-        database: CheckedDatabase,
+        opened: OpenedFiles,
         records: RecordsFile,
         on_disk: FormatVersion,
-        commits: u64,
-        mark: CommitMark,
     ) -> io::Result<Self> {
         let (jobs, waiting) = mpsc::channel(JOBS_MAX);
         let shared = Arc::new(Shared {
+            formats: Arc::new(Formats::new(on_disk)),
+            records: Arc::new(records),
             is_proved: AtomicBool::new(false),
             health: DiskHealth::new(),
-            checksums: Mutex::new(database.checksums()),
+            checksums: Mutex::new(opened.database.checksums()),
         });
-        let records = Arc::new(records);
-        let file = DataFile {
-            records: Arc::clone(&records),
-            database,
-            commits,
-            mark,
-            shared: Arc::clone(&shared),
-            failure: None,
-        };
-        spawn(file, waiting)?;
-        Ok(Self {
-            jobs,
-            formats: Arc::new(Formats::new(on_disk)),
-            records,
-            shared,
-        })
+        spawn(DataFiles::new(opened, Arc::clone(&shared)), waiting)?;
+        Ok(Self { jobs, shared })
     }
 
-    /// Records that a rollback of this disk is no longer a danger: the file has everything that
+    /// Records that a rollback of this disk is no longer a danger: the files have everything that
     /// this replica ever confirmed, or the region has begun a recovery. From now on each commit
     /// updates the commit mark (a count of commits that is kept outside of this disk), so that the
-    /// next start can trust the file.
+    /// next start can trust the files.
     pub(in super::super) fn prove(&self) {
         self.shared.is_proved.store(true, Ordering::Relaxed);
     }
 
     /// Returns the format versions that this replica writes and knows of.
     pub(in super::super) fn formats(&self) -> &Arc<Formats> {
-        &self.formats
+        &self.shared.formats
     }
 
     /// Returns `records.redb`, which the writing thread closes together with `quorate.redb`.
     pub(in super::super) fn records(&self) -> &Arc<RecordsFile> {
-        &self.records
+        &self.shared.records
     }
 
-    /// Returns the problems found in both files.
+    /// Returns the problems found in the files.
     pub(in super::super) fn health(&self) -> &DiskHealth {
         &self.shared.health
     }
 
-    /// Returns the checksums of the file, for a scrub.
+    /// Returns the checksums of `quorate.redb`, for a scrub.
     pub(in super::super) fn checksums(&self) -> CheckedFile {
         self.shared.checksums.lock().clone()
     }
@@ -134,20 +109,30 @@ impl Writer {
         &self,
         indexes: RangeInclusive<u64>,
     ) -> io::Result<Vec<LogEntry>> {
-        let (done, read) = oneshot::channel();
-        let sent = self.jobs.send(Job::Read(indexes, done)).await;
-        sent.map_err(|_| closed())?;
-        read.await.unwrap_or_else(|_| Err(closed()))
+        self.run(move |files| files.read(indexes)).await
     }
 
-    /// Replaces the file by a copy without the bytes of removed entries, after all writes that are
-    /// queued. Later writes wait meanwhile.
-    pub(in super::super) async fn rewrite(&self) -> io::Result<()> {
-        let (done, rewritten) = oneshot::channel();
-        let sent = self.jobs.send(Job::Rewrite(done)).await;
-        sent.map_err(|_| closed())?;
-        let old = rewritten.await.unwrap_or_else(|_| Err(closed()))?;
-        Ok(spawn_disk_work(move || drop(old)).await?)
+    /// Returns whether the log has its own file, which it has from format 7 on.
+    pub(in super::super) async fn has_log_file(&self) -> io::Result<bool> {
+        self.run(|files| Ok(files.has_log_file())).await
+    }
+
+    /// Checks one slot of the log on the disk.
+    pub(in super::super) async fn scrub_log(&self, slot: u32) -> io::Result<Upkeep> {
+        self.run(move |files| files.scrub(slot)).await
+    }
+
+    /// Removes the bytes of purged entries and of removed values from the files. Later writes wait
+    /// while the entries that stay are copied.
+    pub(in super::super) async fn erase(&self) -> io::Result<()> {
+        let old = self.run(DataFiles::rewrite).await?;
+        // Closing the old file on the writing thread would delay writes.
+        spawn_disk_work(move || drop(old)).await?;
+        let mut slot = 0;
+        while self.run(move |files| files.erase(slot)).await? != Upkeep::Ended {
+            slot += 1;
+        }
+        Ok(())
     }
 
     /// Returns a write that sets a single value to the encoding of `value`.
@@ -156,43 +141,121 @@ impl Writer {
     }
 
     /// Returns a write that adds an entry to the log.
-    pub(in super::super) fn entry(&self, entry: &LogEntry) -> io::Result<Write> {
+    pub(in super::super) fn entry(&self, entry: &LogEntry) -> io::Result<LogWrite> {
         let bytes = self.encode(&encoded::Entry::from(entry))?;
-        Ok(Write::Entry(entry.log_id.index, bytes))
+        Ok(LogWrite::Entry(entry.log_id.index, bytes))
     }
 
-    fn encode<T: Serialize>(&self, value: &T) -> io::Result<Vec<u8>> {
-        format::encode(self.formats.written(), value).map_err(io::Error::other)
+    /// Encodes a value in the version that this replica writes.
+    pub(in super::super) fn encode<T: Serialize>(&self, value: &T) -> io::Result<Vec<u8>> {
+        format::encode(self.formats().written(), value).map_err(io::Error::other)
     }
 
-    /// Writes, and returns when the writes are on disk.
+    /// Changes single values, and returns when they are on disk.
     pub(in super::super) async fn write(&self, writes: Vec<Write>) -> io::Result<()> {
-        let (done, written) = oneshot::channel();
-        let done = move |result| drop(done.send(result));
-        self.submit(writes, done).await?;
-        written.await.unwrap_or_else(|_| Err(closed()))
+        self.run(move |files| files.write(&writes)).await
     }
 
-    /// Queues writes. `done` is called when they are on disk or have failed.
+    /// Changes the log, and returns when the changes are on disk.
+    pub(in super::super) async fn append(&self, writes: Vec<LogWrite>) -> io::Result<()> {
+        self.run(move |files| files.append(&writes)).await
+    }
+
+    /// Queues changes of the log. `done` is called when they are on disk or have failed.
     pub(in super::super) async fn submit(
         &self,
-        writes: Vec<Write>,
+        writes: Vec<LogWrite>,
         done: impl FnOnce(io::Result<()>) + Send + 'static,
     ) -> io::Result<()> {
-        self.jobs
-            .send(Job::Write(writes, Box::new(done)))
-            .await
-            .map_err(|_| closed())
+        let sent = self.jobs.send(Job::Append(writes, Box::new(done))).await;
+        sent.map_err(|_| closed())
     }
 
-    /// Finishes the waiting jobs and closes the file.
+    /// Finishes the waiting jobs and closes the files.
     pub(in super::super) async fn close(&self) {
         let (done, closed) = oneshot::channel();
         if self.jobs.send(Job::Close(done)).await.is_ok() {
-            // On an error the thread has already ended and closed the file.
+            // On an error the thread has already ended and closed the files.
             closed.await.unwrap_or(());
         }
     }
+
+    /// Runs `work` on the thread after all jobs that are queued, unless a write has failed.
+    async fn run<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut DataFiles) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let (done, result) = oneshot::channel();
+        let job = |files: &mut DataFiles| drop(done.send(files.check().and_then(|()| work(files))));
+        let sent = self.jobs.send(Job::Run(Box::new(job))).await;
+        sent.map_err(|_| closed())?;
+        result.await.unwrap_or_else(|_| Err(closed()))
+    }
+}
+
+/// Runs the jobs until the files are closed: on a new thread, or in a simulation as a task.
+fn spawn(files: DataFiles, mut waiting: mpsc::Receiver<Job>) -> io::Result<()> {
+    let mut open = Some(files);
+    #[cfg(feature = "test-util")]
+    if quorate::host::is_simulated() {
+        tokio::spawn(quorate::host::erased(async move {
+            while let Some(files) = open {
+                let first = waiting.recv().await;
+                quorate::host::world::wait_for_disk().await;
+                open = run_jobs(files, first, &mut waiting);
+            }
+        }));
+        return Ok(());
+    }
+    let run = move || {
+        while let Some(files) = open {
+            open = run_jobs(files, waiting.blocking_recv(), &mut waiting);
+        }
+    };
+    thread::Builder::new()
+        .name("quorate-log".into())
+        .spawn(run)
+        .map(drop)
+}
+
+/// Runs the `next` job, and the waiting jobs that can share its sync. Returns the files, or `None`
+/// after closing them. They are closed by `Job::Close`, or if `next` is `None` because all senders
+/// are gone.
+fn run_jobs(
+    mut files: DataFiles,
+    mut next: Option<Job>,
+    waiting: &mut mpsc::Receiver<Job>,
+) -> Option<DataFiles> {
+    if next.is_none() {
+        files.close();
+        return None;
+    }
+    let (mut writes, mut dones) = (Vec::new(), Vec::new());
+    while let Some(Job::Append(mut more, done)) = next.take_if(|it| matches!(it, Job::Append(..))) {
+        writes.append(&mut more);
+        dones.push(done);
+        if dones.len() < JOBS_TOGETHER_MAX {
+            next = waiting.try_recv().ok();
+        }
+    }
+    if !dones.is_empty() {
+        // The files keep a failure, and give each caller its own copy.
+        drop(files.append(&writes));
+        for done in dones {
+            done(files.check());
+        }
+    }
+    match next {
+        Some(Job::Run(work)) => work(&mut files),
+        Some(Job::Close(done)) => {
+            files.close();
+            // The caller may have stopped waiting.
+            done.send(()).unwrap_or(());
+            return None;
+        }
+        Some(Job::Append(..)) | None => {}
+    }
+    Some(files)
 }
 
 /// Returns the error of a file that is closed.
@@ -203,185 +266,6 @@ pub(in super::super) fn closed() -> io::Error {
 /// Returns the error of a file that is damaged.
 pub(super) fn invalid(what: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)
-}
-
-/// The data file, with the state that only the writing thread uses.
-struct DataFile {
-    records: Arc<RecordsFile>,
-    database: CheckedDatabase,
-    commits: u64,
-    mark: CommitMark,
-    shared: Arc<Shared>,
-    /// The kind and the text of the first failure.
-    failure: Option<(io::ErrorKind, String)>,
-}
-
-/// Runs the jobs until the file is closed: on a new thread, or in a simulation as a task.
-fn spawn(file: DataFile, mut waiting: mpsc::Receiver<Job>) -> io::Result<()> {
-    let mut open = Some(file);
-    #[cfg(feature = "test-util")]
-    if quorate::host::is_simulated() {
-        tokio::spawn(quorate::host::erased(async move {
-            while let Some(file) = open {
-                let first = waiting.recv().await;
-                quorate::host::world::wait_for_disk().await;
-                open = run_jobs(file, first, &mut waiting);
-            }
-        }));
-        return Ok(());
-    }
-    let run = move || {
-        while let Some(file) = open {
-            open = run_jobs(file, waiting.blocking_recv(), &mut waiting);
-        }
-    };
-    thread::Builder::new()
-        .name("quorate-log".into())
-        .spawn(run)
-        .map(drop)
-}
-
-/// Runs the `next` job, and the waiting jobs that can share its sync. Returns the file, or `None`
-/// after closing it. The file is closed by `Job::Close`, or if `next` is `None` because all senders
-/// are gone.
-fn run_jobs(
-    mut file: DataFile,
-    mut next: Option<Job>,
-    waiting: &mut mpsc::Receiver<Job>,
-) -> Option<DataFile> {
-    let is_abandoned = next.is_none();
-    let mut writes = Vec::new();
-    let mut dones = Vec::new();
-    let (mut reading, mut rewriting, mut closing) = (None, None, None);
-    while let Some(job) = next {
-        match job {
-            Job::Write(mut more, done) => {
-                writes.append(&mut more);
-                dones.push(done);
-            }
-            Job::Read(indexes, done) => {
-                reading = Some((indexes, done));
-                break;
-            }
-            Job::Rewrite(done) => {
-                rewriting = Some(done);
-                break;
-            }
-            Job::Close(done) => {
-                closing = Some(done);
-                break;
-            }
-        }
-        next = if dones.len() < JOBS_TOGETHER_MAX {
-            waiting.try_recv().ok()
-        } else {
-            None
-        };
-    }
-    if file.failure.is_none()
-        && !dones.is_empty()
-        && let Err(error) = file.commit(writes)
-    {
-        file.fail(&error);
-    }
-    let review = |error: &_| file.shared.health.review(FILE, error);
-    let result = || match &file.failure {
-        Some((kind, what)) => Err(io::Error::new(*kind, what.clone())),
-        None => Ok(()),
-    };
-    for done in dones {
-        done(result());
-    }
-    if let Some((indexes, done)) = reading {
-        let read = result().and_then(|()| file.read(indexes));
-        drop(done.send(read.inspect_err(review)));
-    }
-    if let Some(done) = rewriting {
-        let dir = file.records.dir();
-        let copy = result().and_then(|()| replace_by_copy(dir, &file.database));
-        let copy = copy.inspect_err(review);
-        // Sync the rename. Otherwise a crash could bring back the old file, which would lack the
-        // writes that follow.
-        if copy.is_ok()
-            && let Err(error) = file.records.sync_dir()
-        {
-            file.fail(&error);
-        }
-        drop(done.send(copy.map(|it| file.replace(it))));
-    }
-    if closing.is_none() && !is_abandoned {
-        return Some(file);
-    }
-    file.close();
-    if let Some(done) = closing {
-        // The caller may have stopped waiting.
-        done.send(()).unwrap_or(());
-    }
-    None
-}
-
-impl DataFile {
-    /// Notes a failure after which nothing is written any more.
-    fn fail(&mut self, error: &io::Error) {
-        self.shared.health.review(FILE, error);
-        // Damage is logged elsewhere, once it is known whether the node can repair it.
-        if self.shared.health.damage().is_none() {
-            tracing::error!(
-                error = error.to_string(),
-                "a write to the data directory failed and this replica stops; repair the disk and start the node again"
-            );
-        }
-        self.failure = Some((error.kind(), error.to_string()));
-    }
-
-    /// Switches to `copy`, and returns the old file.
-    fn replace(&mut self, copy: CheckedDatabase) -> CheckedDatabase {
-        *self.shared.checksums.lock() = copy.checksums();
-        std::mem::replace(&mut self.database, copy)
-    }
-
-    fn commit(&mut self, mut writes: Vec<Write>) -> io::Result<()> {
-        self.commits += 1;
-        let commits = format::encode(FormatVersion::OLDEST, &self.commits);
-        writes.push(Write::Put(
-            DiskKey::Commits,
-            commits.map_err(io::Error::other)?,
-        ));
-        let discards = writes.iter().any(|it| matches!(it, Write::RemoveRaftState));
-        let mut transaction = self.database.begin_write().map_err(io_error)?;
-        if Mutation::SkipsSync.is_planted() && !self.commits.is_multiple_of(64) {
-            transaction
-                .set_durability(redb::Durability::None)
-                .map_err(io_error)?;
-        }
-        apply(&transaction, writes).map_err(io_error)?;
-        transaction.commit().map_err(io_error)?;
-        if discards {
-            self.shared.is_proved.store(false, Ordering::Relaxed);
-            self.mark.remove();
-        } else if self.shared.is_proved.load(Ordering::Relaxed) {
-            self.mark.set(self.commits);
-        }
-        Ok(())
-    }
-
-    fn read(&self, indexes: RangeInclusive<u64>) -> io::Result<Vec<LogEntry>> {
-        let log = open_log(&self.database).map_err(io_error)?;
-        let entries = log.range(indexes).map_err(io_error)?.map(|row| {
-            let entry = format::decode::<encoded::Entry>(row.map_err(io_error)?.1.value());
-            Ok(entry.map_err(invalid)?.1.into())
-        });
-        entries.collect()
-    }
-
-    fn close(mut self) {
-        // The lock on `quorate.redb` guards the whole directory, so `records.redb` must close
-        // first.
-        self.records.close();
-        if self.shared.is_proved.load(Ordering::Relaxed) {
-            self.mark.close(self.commits);
-        }
-    }
 }
 
 pub(in super::super) fn io_error(error: impl Into<redb::Error>) -> io::Error {

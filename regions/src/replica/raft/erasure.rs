@@ -2,9 +2,9 @@
 //!
 //! After a delete, the key and its states remain in the log and in the pages that redb has freed.
 //! The key may also remain as a separator in the inner pages of redb's trees. So a *round* of
-//! erasure purges the log, and replaces both files by copies of their live contents. Each replica
-//! runs its own rounds, and only after a delete. The pause before a round grows with the size of
-//! the records, so steady deletes cost a constant rate of writes.
+//! erasure purges the log, overwrites its free blocks, and replaces both databases by copies of
+//! their live contents. Each replica runs its own rounds, and only after a delete. The pause before
+//! a round grows with the size of the records, so steady deletes cost a constant rate of writes.
 //!
 //! Removing an entry that an actor has saved, such as an item of a table, is too common to start a
 //! round. A weekly round erases the bytes of such entries.
@@ -151,7 +151,7 @@ impl Erasure {
         if self.log.bytes() > LOG_BYTES_MAX {
             return Err(io::Error::other("the log is too long to be copied now"));
         }
-        self.writer.rewrite().await?;
+        self.writer.erase().await?;
         self.state.rewrite_rows().await?;
         tracing::debug!(last, "the bytes of deleted keys are erased");
         self.state.deletions().note_erased(last).await

@@ -14,7 +14,7 @@ use crate::lease::{
 use crate::records::{
     Agenda, Order, RecordAnswer, RecordOp, RecordReply, ShardOp, ShardRead, ShardRows,
 };
-use crate::replica::disk::{CheckpointHeader, Fullness};
+use crate::replica::disk::{CheckpointHeader, Fullness, LogLayout};
 
 use super::super::disk::DataDirOwner;
 use super::Batch;
@@ -87,6 +87,10 @@ fn encoded_types_are_those_of_the_golden_file() {
     trace::<ChangeReply>(&mut tracer, &samples);
     trace::<StoredMethod>(&mut tracer, &samples);
     trace::<(ChangeState, RegionSection)>(&mut tracer, &samples);
+
+    // Since format 7.
+    trace::<LogLayout>(&mut tracer, &samples);
+
     // Tracing the type `Batch` stops at its first list, so trace a value to reach the later parts.
     let binding = Binding {
         config: ConfigVersion::LOCAL,

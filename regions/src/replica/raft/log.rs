@@ -19,7 +19,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
 use quorate::host::Mutex;
 
-use super::super::disk::{DiskKey, Write, Writer};
+use super::super::disk::{DiskKey, LogWrite, Write, Writer};
 use super::super::transport::RPC_BYTES_MAX;
 use super::gathering::Gathering;
 use super::learners::UrgentEntries;
@@ -291,7 +291,7 @@ impl RaftLogStorage<Types> for Log {
         {
             let mut cache = self.cache();
             if let Some(committed) = cache.committed.map(encoded::LogId::from) {
-                writes.push(self.writer.put(DiskKey::Committed, &committed)?);
+                writes.push(LogWrite::Committed(self.writer.encode(&committed)?));
             }
             for entry in entries {
                 let (write, end) = (self.writer.entry(&entry)?, cache.end());
@@ -311,7 +311,9 @@ impl RaftLogStorage<Types> for Log {
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
         let first = last.map_or(0, |last| last.index + 1);
         self.cache().truncate_from(first);
-        self.writer.write(vec![Write::TruncateFrom(first)]).await
+        self.writer
+            .append(vec![LogWrite::TruncateFrom(first)])
+            .await
     }
 
     async fn purge(&mut self, last: LogId) -> Result<(), io::Error> {
@@ -321,13 +323,8 @@ impl RaftLogStorage<Types> for Log {
             let purged = cache.before(last.index + 1);
             cache.entries.drain(..purged);
         }
-        self.writer
-            .write(vec![
-                self.writer
-                    .put(DiskKey::Purged, &encoded::LogId::from(last))?,
-                Write::PurgeUpTo(last.index),
-            ])
-            .await
+        let id = self.writer.encode(&encoded::LogId::from(last))?;
+        self.writer.write(vec![Write::Purge(last.index, id)]).await
     }
 }
 

@@ -14,7 +14,9 @@ use tokio::time::sleep;
 use crate::mutations::Mutation;
 use crate::os::disk::{drop_cached, is_readable_by_all};
 
-use super::super::disk::{FILE, RECORDS_FILE, Writer, delete_set_aside, has_set_aside};
+use super::super::disk::{
+    FILE, LOG_FILE, RECORDS_FILE, Upkeep, Writer, delete_set_aside, has_set_aside,
+};
 use super::Raft;
 
 /// The bytes that one step reads.
@@ -50,8 +52,13 @@ impl Scrub {
         loop {
             sleep(NAMES_INTERVAL).await;
             let records = self.writer.records().clone();
+            let has_log_file = self.writer.has_log_file().await.unwrap_or(false);
             let found = spawn_disk_work(move || {
-                let open = [Some(FILE), records.checksums().map(|_| RECORDS_FILE)];
+                let open = [
+                    Some(FILE),
+                    has_log_file.then_some(LOG_FILE),
+                    records.checksums().map(|_| RECORDS_FILE),
+                ];
                 let is_missing =
                     |it: &&str| matches!(records.dir().join(it).try_exists(), Ok(false));
                 let missing = open.into_iter().flatten().find(is_missing);
@@ -116,11 +123,12 @@ impl Scrub {
             && metrics.last_applied >= *members.log_id()
     }
 
-    /// Reads both files. Returns whether they are intact and were not replaced or closed meanwhile.
+    /// Reads all files. Returns whether they are intact and were not replaced or closed meanwhile.
     async fn pass(&self, pause: Duration) -> bool {
         let records = self.writer.records().clone();
         let passed = async {
             self.read(FILE, self.writer.checksums(), pause).await?;
+            self.read_log(pause).await?;
             match spawn_disk_work(move || records.checksums()).await? {
                 Some(file) => self.read(RECORDS_FILE, file, pause).await,
                 None => Ok(()),
@@ -131,6 +139,17 @@ impl Scrub {
             self.writer.health().note_checked();
         }
         is_whole
+    }
+
+    async fn read_log(&self, pause: Duration) -> io::Result<()> {
+        for slot in 0.. {
+            match self.writer.scrub_log(slot).await? {
+                Upkeep::Worked => sleep(pause).await,
+                Upkeep::Skipped => {}
+                Upkeep::Ended => break,
+            }
+        }
+        Ok(())
     }
 
     async fn read(&self, name: &str, file: CheckedFile, pause: Duration) -> io::Result<()> {

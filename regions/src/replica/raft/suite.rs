@@ -4,6 +4,7 @@ use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
 use tempfile::TempDir;
 
+use crate::format::FormatVersion;
 use crate::id::{NodeName, RegionName};
 use crate::lease::Time;
 
@@ -12,7 +13,8 @@ use super::Types;
 use super::log::Log;
 use super::state::StateMachine;
 
-struct EmptyStore;
+/// A store that writes this format.
+struct EmptyStore(FormatVersion);
 
 impl StoreBuilder<Types, Log, StateMachine, TempDir> for EmptyStore {
     async fn build(&self) -> Result<(TempDir, Log, StateMachine), StorageError<Types>> {
@@ -24,6 +26,7 @@ impl StoreBuilder<Types, Log, StateMachine, TempDir> for EmptyStore {
         };
         let dir = DataDir::open(home.path(), owner).expect("an empty directory opens");
         let (_, stored, writer) = dir.into_parts();
+        writer.formats().follow(self.0);
         let log = Log::new(
             stored.vote,
             stored.committed,
@@ -45,5 +48,9 @@ impl StoreBuilder<Types, Log, StateMachine, TempDir> for EmptyStore {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_and_the_state_do_what_the_engine_asks() {
-    Suite::test_all(EmptyStore).await.expect("the suite passes");
+    for version in [FormatVersion::BASELINE, FormatVersion::LOG_FILE] {
+        Suite::test_all(EmptyStore(version))
+            .await
+            .expect("the suite passes");
+    }
 }

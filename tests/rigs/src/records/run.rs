@@ -78,10 +78,7 @@ fn print_sizes(testbed: &Testbed) {
         format!("{row} … as a multiple of the data"),
         format!("{ratio:.1}"),
     );
-    testbed.figure(
-        "Size of `quorate.redb`, the log",
-        megabytes(testbed.disk("quorate.redb")),
-    );
+    testbed.figure("Size of `raft.log`", megabytes(testbed.disk("raft.log")));
 }
 
 /// Returns calls that go through all keys for ever, and start an actor each time.

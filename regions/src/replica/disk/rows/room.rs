@@ -24,7 +24,7 @@ const FILE_FACTOR_MAX: u64 = 3;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DiskRoom {
-    /// The space that the replica's two files take.
+    /// The space that the replica's files take.
     pub used: u64,
     /// The space that the file system has left.
     pub free: u64,
@@ -55,7 +55,12 @@ impl DiskRoom {
         }
         // Count blocks: the files are sparse, so their lengths overstate the space they take.
         let taken = |file| dir.join(file).metadata().map_or(0, |it| it.blocks() * 512);
-        Self::new(volume(dir), taken(disk::FILE), taken(FILE), rows)
+        Self::new(
+            volume(dir),
+            taken(disk::FILE) + taken(disk::LOG_FILE),
+            taken(FILE),
+            rows,
+        )
     }
 
     /// Returns whether a second copy of the files in `dir` fits without using the reserve.

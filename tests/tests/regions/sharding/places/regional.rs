@@ -89,11 +89,14 @@ fn a_regional_name_is_called_from_outside_and_no_other_region_has_a_byte_of_its_
             .await;
         };
         kill().await;
-        let backup = fs::read(&disk).expect("a data file");
+        let files = [disk.clone(), disk.with_file_name("raft.log")];
+        let backup = files.map(|it| (fs::read(&it).expect("a data file"), it));
         south.restart().await.expect("it starts");
         write(&south.singleton(BOSS), "lost", None).await;
         kill().await;
-        fs::write(&disk, backup).expect("a data file");
+        for (bytes, file) in backup {
+            fs::write(file, bytes).expect("a data file");
+        }
         south.restart().await.expect("it starts");
         write(&south.singleton(BOSS), "recovered", None).await;
         assert!(stores(east, "private-note") && stores(east, "private-boss"));
