@@ -83,8 +83,8 @@ impl Costs {
 }
 
 impl Load {
-    /// Makes a call for each number below `calls`, and returns the time of each. The first error ends
-    /// all calls.
+    /// Makes a call for each number below `calls`, and returns the time of each. The first error
+    /// ends all calls.
     pub(super) async fn run<F>(
         self,
         call: impl Fn(u64) -> F + Clone + Send + 'static,
@@ -114,8 +114,8 @@ impl Load {
         Ok(times)
     }
 
-    /// Awaits the calls of this load, which return their times if those are known. Prints the cost of
-    /// one call, and returns its microseconds of processor time.
+    /// Awaits the calls of this load, which return their times if those are known. Prints the cost
+    /// of one call, and returns its microseconds of processor time.
     pub(super) async fn print_cost(
         self,
         name: &str,
