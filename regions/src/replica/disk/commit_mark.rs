@@ -1,8 +1,8 @@
 //! The commit mark: a small file in a memory-backed directory, such as `/dev/shm`, that says how
-//! many commits a data file has, and which process made them.
+//! many commits `quorate.redb` and the log have together, and which process made those commits.
 //!
-//! The data file stores its number of commits too. If the disk is restored from a copy while the
-//! machine runs, the data file has fewer commits than the mark, which reveals the rollback (L26).
+//! These data files store the number too. If the disk is restored from a copy while the machine
+//! runs, the files have fewer commits than the mark, which reveals the rollback (L26).
 //! If the numbers are equal, the process in the mark was the last to have the data file open. That
 //! process must be dead, because only one process at a time can lock the file (L27). A restart of
 //! the machine removes the mark, and then neither conclusion is possible.

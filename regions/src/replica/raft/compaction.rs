@@ -40,7 +40,7 @@ const RECORDS_SNAPSHOT_FACTOR: u64 = 10;
 /// While a replica catches up, the log is kept for it until the log is this many bytes larger than
 /// the records.
 const CATCH_UP_BYTES_MAX: u64 = 1 << 30;
-/// The shortest time between two reviews of the log, so that not each entry wakes this task.
+/// The shortest time between two reviews of the log. Otherwise each entry would wake this task.
 const REVIEW_PAUSE: Duration = Duration::from_millis(20);
 
 /// The task that shortens the log of one replica.

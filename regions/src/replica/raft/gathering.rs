@@ -3,8 +3,8 @@
 //! Each message costs both sides a wake-up, and each one with entries costs a sync. So two kinds of
 //! messages wait, until [`DELAY_MAX`] after the last one:
 //!
-//! - A message that only tells of a commit waits for the next entry, which tells of it too.
-//! - Entries wait if their receiver is *spare*: a majority had the last entries before it.
+//! - The news of a commit waits for the next entry, whose message carries that news too.
+//! - Entries wait if their receiver is *spare*: a majority confirmed the last entries earlier.
 //!
 //! If the faster replica stalls, the spare one confirms an entry first, and so is no longer spare.
 //! Nothing waits while the receiver lacks an entry about leases or members, or the news of its

@@ -335,7 +335,7 @@ impl RaftNetworkV2<Types> for RemoteReplica {
         answer
     }
 
-    /// Waits before it takes the next request, because openraft makes a request when it is taken.
+    /// Waits before taking the next request, so that openraft fills that request with more entries.
     fn stream_append<S>(
         &mut self,
         input: S,
