@@ -44,7 +44,8 @@ pub use crate::actor::start::start_error::{SpecProblem, StartError};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
 pub use crate::durable::field::{SavedField, Stateful, encode_field, load_field};
 pub use crate::durable::turn::{
-    ErrorFinder, HasErrorFinder, PlainReply, ReplyType, end_port_method, no_error, watch_port,
+    ErrorFinder, HasErrorFinder, PlainReply, ReplyError, ReplyType, end_port_method, no_error,
+    watch_port,
 };
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::Info;

@@ -148,7 +148,7 @@ pub use self::calls::{
     ArchivedMethod, archive_value, call_by_name, methods_of, read_value, schema_of,
 };
 pub use crate::__private::HasMethods;
-pub use crate::durable::once::{EncodedCall, FailedCall};
+pub use crate::durable::once::{EncodedCall, FailedCall, with_kept_errors};
 pub use crate::message::body::{Body, EncodeError};
 #[cfg(feature = "from-json")]
 pub use crate::message::schema::JsonError;

@@ -6,7 +6,7 @@ use axum::extract::FromRequestParts;
 use futures_util::future::BoxFuture;
 use quorate::host::{
     Body, EncodeError, Schema, archive_value, read_value, schema_of, with_change_check,
-    with_short_wait,
+    with_kept_errors, with_short_wait,
 };
 use quorate::message::Encodable;
 use quorate::{CallError, HandlerError, System};
@@ -139,13 +139,17 @@ async fn run(route: Arc<Route>, is_once: bool, work: Result<Work, HttpProblem>) 
     }
     let task = tokio::spawn(quorate::host::erased(async move {
         let _guard = guard;
-        tokio::time::timeout(timeout, with_short_wait(work)).await
+        tokio::time::timeout(timeout, with_kept_errors(with_short_wait(work))).await
     }));
     let ended = task.await;
     let ended = ended.map_err(|it| HttpProblem::internal(Handled::Maybe, it.to_string()))?;
     match ended.map_err(|_| CallError::Timeout)? {
-        Ok(archive) => route.reply(archive),
-        Err(error) => Err(HttpProblem::returned(&error, Handled::Maybe)),
+        (Ok(archive), _) => route.reply(archive),
+        // Each repetition would get the same error, so the client must not repeat the request.
+        (Err(error), kept) if kept.contains(&error) => {
+            Err(HttpProblem::returned(&error, Handled::Yes))
+        }
+        (Err(error), _) => Err(HttpProblem::returned(&error, Handled::Maybe)),
     }
 }
 

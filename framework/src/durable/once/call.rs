@@ -8,12 +8,14 @@ use std::time::{Duration, SystemTime};
 use tokio::time::{Instant, timeout_at};
 
 use super::sending::{is_transient, locate, send, unless_moved};
-use super::{Attempt, SuppliedAttempt};
+use super::{Attempt, SuppliedAttempt, kept_errors};
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::{Passed, RedirectTarget, Waiter};
 use crate::actor::request::guard::UntrustedSender;
 use crate::actor::request::node_link::{ReceivedReply, archived};
-use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request, stored_name};
+use crate::actor::request::{
+    CallError, Failure, HandlerError, LONGEST, Method, Refusal, Request, stored_name,
+};
 use crate::actor::{Actor, outputs};
 use crate::admission::has_short_wait;
 use crate::header::ref_name::RefName;
@@ -172,11 +174,31 @@ impl<M: Method> OnceCall<'_, M> {
         };
         let supplied = self.supplied;
         let attempt = SuppliedAttempt { attempt, supplied };
-        let (reply, system, sender) =
-            repeat(to, first, M::NAME, attempt, timeout.min(LONGEST)).await?;
-        let _sender = UntrustedSender::enter(sender.as_ref());
-        let reply = system.read_saved(|| (wire.decode_reply)(&reply));
-        reply.map_err(|_| CallError::Malformed)
+        let decode = |(reply, system, sender): ReceivedReply| {
+            let _sender = UntrustedSender::enter(sender.as_ref());
+            let reply = system.read_saved(|| (wire.decode_reply)(&reply));
+            reply.map_err(|_| CallError::Malformed)
+        };
+        let (again, timeout) = (
+            kept_errors::are_wanted().then(|| attempt.clone()),
+            timeout.min(LONGEST),
+        );
+        let reply = decode(repeat(to, first, M::NAME, attempt, timeout).await?)?;
+        let Some(again) = again.filter(|_| asking_for_retry::<M>(&reply).is_some()) else {
+            return Ok(reply);
+        };
+        let asking = repeat(
+            to,
+            FirstSend::default(),
+            M::NAME,
+            again.only_for_kept_reply(),
+            timeout,
+        );
+        let Ok(kept) = asking.await.and_then(decode) else {
+            return Ok(reply);
+        };
+        kept_errors::note(asking_for_retry::<M>(&kept));
+        Ok(kept)
     }
 }
 
@@ -205,6 +227,10 @@ impl<M: Method> fmt::Debug for OnceCall<'_, M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "OnceCall({}, {:?})", M::NAME, self.key)
     }
+}
+
+fn asking_for_retry<M: Method>(reply: &M::Reply) -> Option<&HandlerError> {
+    M::find_error(reply)?.asking_for_retry()
 }
 
 /// Sends attempts until one has a final answer, or the time is over.

@@ -97,11 +97,13 @@ impl EncodedCall {
     /// # Errors
     /// Those of `once`.
     pub async fn once<A: Actor>(&self, to: &ActorRef<A>, key: &str) -> Result<Body, CallError> {
-        let reply = match pass_throttle(ActorRef::raw(to), self.timeout).await {
-            Ok(first) => self.repeat(to, first, key, Duration::ZERO).await,
-            Err(error) => Err(error),
+        let calling = async {
+            let first = pass_throttle(ActorRef::raw(to), self.timeout).await?;
+            self.repeat(to, first, self.attempt(key)?).await
         };
-        reply.inspect_err(|error| metrics::call_failed(A::NAME, self.method.name, error.label()))
+        calling
+            .await
+            .inspect_err(|error| metrics::call_failed(A::NAME, self.method.name, error.label()))
     }
 
     /// Returns the reply that the actor keeps for this call and key. The method never runs.
@@ -113,11 +115,8 @@ impl EncodedCall {
         to: &ActorRef<A>,
         key: &str,
     ) -> Result<Option<Body>, CallError> {
-        // An actor refuses a call that is this old, unless it already has a reply for the key.
-        match self
-            .repeat(to, FirstSend::default(), key, Duration::MAX)
-            .await
-        {
+        let attempt = self.attempt(key)?.only_for_kept_reply();
+        match self.repeat(to, FirstSend::default(), attempt).await {
             Err(CallError::TooOld) => Ok(None),
             reply => reply.map(Some),
         }
@@ -127,22 +126,21 @@ impl EncodedCall {
         &self,
         to: &ActorRef<A>,
         first: FirstSend,
-        key: &str,
-        age: Duration,
+        attempt: SuppliedAttempt,
     ) -> Result<Body, CallError> {
-        let (attempt, timeout) = (self.attempt(key, age)?, self.timeout.min(LONGEST));
+        let timeout = self.timeout.min(LONGEST);
         let reply = repeat(ActorRef::raw(to), first, self.method.name, attempt, timeout).await;
         reply.map(|(reply, ..)| reply)
     }
 
-    fn attempt(&self, key: &str, age: Duration) -> Result<SuppliedAttempt, CallError> {
+    fn attempt(&self, key: &str) -> Result<SuppliedAttempt, CallError> {
         if key.len() > IDEMPOTENCY_KEY_BYTES_MAX {
             return Err(CallError::KeyTooLong);
         }
         let arguments = self.arguments.as_bytes();
         let attempt = Attempt {
             key: key.to_owned(),
-            age,
+            age: Duration::ZERO,
             digest: digest(self.method.name, arguments),
             id: self.method.id,
             shape: self.method.shape,
@@ -168,7 +166,7 @@ impl EncodedCall {
                 let message = (self.method.id, self.method.shape, &self.arguments);
                 return follow(system, &*to, message, deadline).await;
             };
-            let attempt = self.attempt(key, Duration::ZERO).map_err(Failure::Lost)?;
+            let attempt = self.attempt(key).map_err(Failure::Lost)?;
             let (id, attempt) = attempt.request();
             let body = archived(|buf| attempt.encode(buf)).map(Body::from_buf);
             let body = body.map_err(|error| Failure::Lost(CallError::not_encoded(&error)))?;

@@ -5,6 +5,7 @@
 //! call             the caller's side: sends the call again until it has an answer
 //! durable          the sender's side of durable messages, which have numbers in place of keys
 //! encoded          calls whose arguments are encoded already, to a typed or an untyped ref
+//! kept_errors      finds the errors that ask for a retry, but that each repetition would get
 //! sending          sends the call once, to an actor in this process or on another node
 //! delivery         the actor's side: holds the reply back until the key is saved
 //! return_address   saves the reply to a durable call in the write of the receiver's turn
@@ -19,6 +20,7 @@ mod call;
 mod delivery;
 mod durable;
 mod encoded;
+mod kept_errors;
 mod return_address;
 mod sending;
 mod unnamed;
@@ -31,6 +33,7 @@ pub(crate) use self::delivery::{OnceDelivery, expect_attempts};
 pub(crate) use self::durable::DURABLE_ID;
 pub(crate) use self::encoded::AnyRef;
 pub use self::encoded::{EncodedCall, FailedCall};
+pub use self::kept_errors::with_kept_errors;
 use self::sending::AnyAttempt;
 pub(crate) use self::unnamed::courier_of;
 use crate::actor::request::CallError;
@@ -66,6 +69,7 @@ pub(crate) fn carried_method(actor: &str, id: u64, body: &Body) -> Option<u64> {
 
 /// One attempt of a call.
 #[quorate::message]
+#[derive(Clone)]
 pub(crate) struct Attempt {
     key: String,
     /// The time since the first attempt. An instant would depend on the caller's clock.
@@ -79,12 +83,20 @@ pub(crate) struct Attempt {
 
 /// An attempt with its supplied arguments. If it has none, only the attempt is sent.
 #[quorate::message]
+#[derive(Clone)]
 pub(crate) struct SuppliedAttempt {
     pub(crate) attempt: Attempt,
     supplied: SuppliedArguments,
 }
 
 impl SuppliedAttempt {
+    /// Makes the attempt so old that the actor refuses it with [`CallError::TooOld`], unless it
+    /// keeps a reply for the key.
+    fn only_for_kept_reply(mut self) -> Self {
+        self.attempt.age = Duration::MAX;
+        self
+    }
+
     /// Returns the id and the content of the request.
     fn request(&self) -> (u64, &dyn AnyAttempt) {
         if self.supplied.indexes.is_empty() {

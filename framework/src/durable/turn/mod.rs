@@ -22,7 +22,7 @@ mod verdict;
 pub use self::method_end::{PlainReply, end_port_method, watch_port};
 pub(crate) use self::record::TurnRecord;
 pub(crate) use self::repetitions::Repetitions;
-pub use self::reply_error::{ErrorFinder, HasErrorFinder, ReplyType, no_error};
+pub use self::reply_error::{ErrorFinder, HasErrorFinder, ReplyError, ReplyType, no_error};
 pub(crate) use self::verdict::{
     ActorEnd, DeliveryKind, LastSave, LastWrite, TurnAnswer, TurnFacts,
 };

@@ -20,6 +20,14 @@ pub struct ReplyError<'a> {
     is_nested: bool,
 }
 
+impl<'a> ReplyError<'a> {
+    /// Returns the error if its status tells a client to try again.
+    pub(crate) fn asking_for_retry(self) -> Option<&'a HandlerError> {
+        let error: &HandlerError = self.value.downcast_ref()?;
+        matches!(error.status(), 429 | 503).then_some(error)
+    }
+}
+
 /// The information that the framework keeps about a method's `Err`, whatever its type.
 #[derive(Clone)]
 pub(super) struct MethodError {
@@ -33,10 +41,9 @@ pub(super) struct MethodError {
 impl MethodError {
     #[cold]
     pub(super) fn of(error: ReplyError<'_>) -> Self {
-        let status = error.value.downcast_ref().map(HandlerError::status);
         Self {
             text: known_text(error.value).unwrap_or_else(|| NOT_SHOWN.to_owned()),
-            asks_for_retry: matches!(status, Some(429 | 503)),
+            asks_for_retry: error.asking_for_retry().is_some(),
             is_nested: error.is_nested,
         }
     }

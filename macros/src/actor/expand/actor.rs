@@ -147,7 +147,7 @@ fn error_formats(actor: &Actor) -> Option<TokenStream> {
 }
 
 /// Generates the function that finds the `Err` in a reply of the method.
-fn error_finder(message: &Message) -> TokenStream {
+pub(super) fn error_finder(message: &Message) -> TokenStream {
     let reply = message.reply();
     if types::is_plain(reply) {
         return quote!(::quorate::__private::no_error);

@@ -9,11 +9,12 @@ use syn::{Token, Type};
 
 use super::super::encoding;
 use super::super::model::{Actor, Message, ParamKind};
-use super::actor::{call, is_async, kind};
+use super::actor::{call, error_finder, is_async, kind};
 use super::generics::{applied, declared, envelope_type, marker_variant, method_type};
 use super::{cfgs, envelope_ident, held_type, method_ident, tuple, tuple_type, values, where_send};
 use crate::comment;
 use crate::diag::Problems;
+use crate::types;
 
 /// Generates the envelope: the enum whose values are stored in the mailbox. Each variant has the
 /// arguments of a message and its reply port.
@@ -111,7 +112,7 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
     };
     let (where_send, reply_type) = (where_send(actor), type_at("Reply", reply, reply));
     let (inline_call, kind) = (inline_call(actor, message), kind(actor, message));
-    let not_found = not_found(actor, message);
+    let (not_found, find_error) = (not_found(actor, message), find_error(message));
     quote! {
         #definition
 
@@ -124,6 +125,7 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
             const KIND: ::quorate::__private::MethodKind = #kind;
             const WIRE: ::core::option::Option<::quorate::__private::MethodWire<Self>> = #wire;
             #not_found
+            #find_error
             #inline_call
 
             fn into_envelope(self, __port: ::quorate::ReplyPort<#reply>) -> #envelope_type {
@@ -153,6 +155,19 @@ fn not_found(actor: &Actor, message: &Message) -> Option<TokenStream> {
                 use ::quorate::__private::LacksNotFound as _;
                 <::quorate::__private::NotFoundProbe<Self, #reply>>::REPLY
             };
+        }
+    })
+}
+
+/// Generates the function that finds the `Err` in a reply, unless the reply cannot have one.
+fn find_error(message: &Message) -> Option<TokenStream> {
+    let finder = error_finder(message);
+    (!types::is_plain(message.reply())).then(|| {
+        quote! {
+            #[inline]
+            fn find_error(__reply: &Self::Reply) -> ::core::option::Option<::quorate::__private::ReplyError<'_>> {
+                #finder(__reply)
+            }
         }
     })
 }

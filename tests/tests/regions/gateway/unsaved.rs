@@ -7,7 +7,7 @@ use quorate_regions::testing::{TestCluster, TestNode};
 use tests::three_regions::ONE_NODE_EACH;
 use tests::{simulate, until};
 
-use super::program::own_wallet;
+use super::program::{User, own_wallet};
 use super::{Browser, problem};
 use crate::operator::ask;
 
@@ -96,6 +96,18 @@ impl Desk {
         cx.send(receiver.reject("x".repeat(60_000))).await
     }
 
+    pub async fn refuse(
+        &mut self,
+        saves: bool,
+        cx: &mut Context<Self>,
+    ) -> Result<(), HandlerError> {
+        if saves {
+            self.text.push('x');
+            cx.save(&self.text).await?;
+        }
+        Err(HandlerError::new(503, "not now"))
+    }
+
     pub fn reject(&self, text: String) -> Result<(), String> {
         Err(format!("{} bytes beside {}", text.len(), self.text.len()))
     }
@@ -129,8 +141,14 @@ fn browser(node: &TestNode, user: &'static str) -> Browser {
         .post_once(|it| it.err)
         .allow_missing_key();
     let gateway = Gateway::new().routes(desk.post_once(|it| it.note).allow_missing_key());
+    let gateway = gateway.write_once("/refuse", |it: &User| it.name.clone(), refuse);
     let router = gateway.router(&node.cluster()).unwrap();
     Browser { router, user }
+}
+
+async fn refuse(system: System, user: User, key: String, saves: bool) -> Result<(), HandlerError> {
+    let desk = system.keyed(DESKS).get(&user.name);
+    desk.refuse(saves).once(key).await?
 }
 
 /// Returns the answer of the gateway, which is the same with and without an idempotency key.
@@ -182,6 +200,22 @@ fn a_refused_turn_is_final_and_not_handled_for_each_kind_of_caller() {
             for key in ["", "k"] {
                 let returned = problem(user.post("/desk/note", key, &json).await);
                 assert_eq!(returned, "500 not_saved yes");
+            }
+        }
+    });
+}
+
+#[test]
+fn a_function_invites_no_repetition_of_an_error_that_its_actor_has_kept() {
+    simulate(async || {
+        let cluster = start().await;
+        for name in USERS {
+            let user = browser(cluster.node("west", 0), name);
+            for _ in 0..2 {
+                let passing = problem(user.post("/refuse", "a", "false").await);
+                assert_eq!(passing, "503 unavailable maybe");
+                let kept = problem(user.post("/refuse", "b", "true").await);
+                assert_eq!(kept, "503 unavailable yes");
             }
         }
     });
