@@ -3,9 +3,9 @@
 //!
 //! These data files store the number too. If the disk is restored from a copy while the machine
 //! runs, the files have fewer commits than the mark, which reveals the rollback (L26).
-//! If the numbers are equal, the process in the mark was the last to have the data file open. That
-//! process must be dead, because only one process at a time can lock the file (L27). A restart of
-//! the machine removes the mark, and then neither conclusion is possible.
+//! If the files have as many commits as the mark, or one more, the process in the mark was the last
+//! to have them open. That process must be dead, because only one process at a time can lock the
+//! files (L27). A restart of the machine removes the mark, and then neither conclusion is possible.
 //!
 //! A mark that belongs to another user is ignored, because this process could not keep it up to
 //! date. If that mark cannot be removed, this process uses a second file name, which includes the

@@ -157,12 +157,10 @@ impl DataDir {
             None => drop(TemporaryPath(path.join(LOG_FILE))),
         }
         // The files may be one commit ahead of the mark, if a process died between the two writes.
-        let is_newest =
-            marked.is_some_and(|(commits, _)| (commits..=commits + 1).contains(&stored.commits));
-        let is_proved = formation.formed.is_none() || is_newest;
-        let dead_process = marked
-            .filter(|(commits, process)| *commits == stored.commits && process.0 != 0)
-            .map(|(_, process)| process);
+        let fitting =
+            marked.filter(|(commits, _)| (*commits..=commits + 1).contains(&stored.commits));
+        let is_proved = formation.formed.is_none() || fitting.is_some();
+        let dead_process = fitting.map(|(_, process)| process).filter(|it| it.0 != 0);
         let mut start = [0; 8];
         if is_proved {
             mark.set(stored.commits);

@@ -23,8 +23,6 @@ pub(super) async fn run(dir: &Path) -> Outcome {
         let began = Instant::now();
         cluster.start_only_node("saving").await?;
         figure(row, RESULT, time(began.elapsed()));
-        // After a kill in the middle of a write, the next process waits for the old leases (L27).
-        cluster.servers().usage_at_rest().await;
         cluster.stop().await?;
     }
 

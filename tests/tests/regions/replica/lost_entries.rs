@@ -162,9 +162,18 @@ async fn the_next_process_of_a_directory_learns_which_one_is_dead() {
 
     // A process that is killed leaves its mark as it was.
     std::fs::write(&mark, marked).unwrap();
-    let third = open(9);
+    let mut third = open(9);
     assert_eq!(third.dead_process(), Some(ProcessId(7)));
+
+    // So does a process that is killed between a commit and its mark.
+    let marked = std::fs::read(&mark).unwrap();
+    let formation = third.formation_state().clone();
+    third.save_formation(formation).await.unwrap();
     third.close().await;
+    std::fs::write(&mark, marked).unwrap();
+    let after_commit = open(11);
+    assert_eq!(after_commit.dead_process(), Some(ProcessId(9)));
+    after_commit.close().await;
 
     // Another machine had the directory meanwhile. Its process may still run.
     std::fs::remove_file(mark).unwrap();
