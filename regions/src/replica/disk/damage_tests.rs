@@ -135,16 +135,7 @@ fn damage(path: &Path, older: &[u8], random: &mut impl FnMut(usize) -> usize) ->
 async fn write_history(path: &Path) -> History {
     let image = || FILES.map(|it| fs::read(path.join(it)).unwrap_or_default());
     let (mut dir, mut history) = (DataDir::open(path, owner()).unwrap(), History::default());
-    let formed = FormedGroup {
-        group: RaftGroupId(1),
-        id: RaftId(1),
-        voters: BTreeMap::new(),
-    };
-    let formation = FormationState {
-        promised: None,
-        formed: Some(formed),
-    };
-    dir.save_formation(formation).await.unwrap();
+    dir.save_formation(formation()).await.unwrap();
     dir.writer().formats().follow(FormatVersion::LOG_FILE);
     let mut entries = Vec::new();
     for round in 1..=ROUNDS {
@@ -217,6 +208,19 @@ async fn contents(dir: &DataDir) -> io::Result<(LogContents, RowContents)> {
 
 fn key(number: u32) -> Bytes {
     format!("customer-{number:04}").into()
+}
+
+/// Returns the formation of a node that belongs to a group.
+pub(super) fn formation() -> FormationState {
+    let formed = FormedGroup {
+        group: RaftGroupId(1),
+        id: RaftId(1),
+        voters: BTreeMap::new(),
+    };
+    FormationState {
+        promised: None,
+        formed: Some(formed),
+    }
 }
 
 pub(super) fn owner() -> DataDirOwner {

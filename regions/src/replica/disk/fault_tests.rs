@@ -191,16 +191,7 @@ fn at_each_write(fault: fn(&SimulatedDisk), before_start: fn(&SimulatedDisk), al
 
 async fn formed(path: &Path) -> Result<DataDir, SimulationError> {
     let mut dir = open(path)?;
-    let formed = FormedGroup {
-        group: RaftGroupId(1),
-        id: RaftId(1),
-        voters: BTreeMap::new(),
-    };
-    let formation = FormationState {
-        promised: None,
-        formed: Some(formed),
-    };
-    dir.save_formation(formation).await?;
+    dir.save_formation(damage_tests::formation()).await?;
     Ok(dir)
 }
 

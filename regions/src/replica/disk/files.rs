@@ -20,7 +20,7 @@ use super::tables::{DiskKey, entries};
 use super::upgrade;
 use super::write::{LogWrite, Write, apply};
 use super::writer::{Shared, invalid, io_error};
-use crate::format::{self, FormatVersion};
+use crate::format;
 use crate::os::disk::{CheckedDatabase, drop_all_cached, drop_cached};
 
 /// The files as a start has found them.
@@ -41,8 +41,7 @@ pub(super) struct DataFiles {
     commits: u64,
     mark: CommitMark,
     shared: Arc<Shared>,
-    /// Whether the log could not leave its table. The next purge ends the wait.
-    is_move_postponed: bool,
+    log_move: upgrade::LogMove,
     /// The kind and the text of the first failure.
     failure: Option<(io::ErrorKind, String)>,
 }
@@ -61,7 +60,7 @@ impl DataFiles {
             commits,
             mark,
             shared,
-            is_move_postponed: false,
+            log_move: upgrade::LogMove::default(),
             failure: None,
         }
     }
@@ -101,7 +100,7 @@ impl DataFiles {
                     log.forget_up_to(*last);
                     log.free_blocks();
                 }
-                (Write::Purge(..), None) => self.is_move_postponed = false,
+                (Write::Purge(..), None) => self.log_move.note_purge(),
                 (Write::RemoveRaftState, _) => {
                     // The next start removes the file of the log.
                     self.log = None;
@@ -195,28 +194,14 @@ impl DataFiles {
 
     /// Moves the log from its table to its file, once the region writes the format that has it.
     fn move_log_when_due(&mut self) -> io::Result<()> {
-        if self.log.is_some()
-            || self.is_move_postponed
-            || upgrade::keeps_table(self.shared.formats.written())
-        {
+        if self.log.is_some() {
             return Ok(());
         }
         self.check()?;
-        match upgrade::copy_to_file(&self.database, &self.shared.records) {
-            Ok(Some(log)) => {
-                self.log = Some(log);
-                return self.commit(upgrade::clear);
-            }
-            Ok(None) => {}
-            Err(error) => {
-                self.shared.health.review(FILE, &error);
-                tracing::warn!(
-                    error = error.to_string(),
-                    "the log stays in {FILE} for now, which makes saves slower; the node tries again, so check its disk if this repeats"
-                );
-            }
+        self.log = self.log_move.copy_if_due(&self.database, &self.shared);
+        if self.log.is_some() {
+            self.commit(upgrade::clear)?;
         }
-        self.is_move_postponed = true;
         Ok(())
     }
 
@@ -247,10 +232,8 @@ impl DataFiles {
         change: impl FnOnce(&WriteTransaction) -> Result<(), redb::Error>,
     ) -> io::Result<()> {
         let mut transaction = self.database.begin_write().map_err(io_error)?;
-        let (mut version, mut values) = (FormatVersion::OLDEST, Vec::new());
+        let (version, mut values) = (upgrade::version_of_commits(self.log.as_ref()), Vec::new());
         if let Some(log) = &self.log {
-            // Earlier releases ignore the layout, but refuse this version of the number of commits.
-            version = FormatVersion::LOG_FILE;
             let layout = format::encode(version, log.layout()).map_err(io::Error::other)?;
             values.push(Write::Put(DiskKey::LogLayout, layout));
             // Otherwise redb would take a damaged commit for an unfinished one, and undo it.

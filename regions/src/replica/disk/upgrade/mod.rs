@@ -15,12 +15,13 @@ use redb::{
     WriteTransaction,
 };
 
+use super::database::FILE;
 use super::log::{self, LogFile};
 use super::new_file::TemporaryPath;
 use super::rows::RecordsFile;
 use super::tables::{DiskKey, VALUES};
 use super::write::{LogWrite, Write};
-use super::writer::io_error;
+use super::writer::{Shared, io_error};
 use crate::format::FormatVersion;
 use crate::os::disk::storage;
 
@@ -30,9 +31,41 @@ pub(super) const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("lo
 /// wait long. A purge leaves less than this, unless a replica is catching up.
 const MOVED_BYTES_MAX: usize = 48 << 20;
 
-/// Returns whether the log of a replica that writes this version must stay in the table.
-pub(super) fn keeps_table(written: FormatVersion) -> bool {
-    written < FormatVersion::LOG_FILE
+/// The move of the log from its table to its file.
+#[derive(Default)]
+pub(super) struct LogMove {
+    /// Whether the log could not leave its table. The next purge ends the wait.
+    is_postponed: bool,
+}
+
+impl LogMove {
+    pub(super) fn note_purge(&mut self) {
+        self.is_postponed = false;
+    }
+
+    /// Returns a durable file with the entries of the table, once the region writes the format that
+    /// has this file.
+    pub(super) fn copy_if_due(&mut self, database: &Database, shared: &Shared) -> Option<LogFile> {
+        if self.is_postponed || shared.formats.written() < FormatVersion::LOG_FILE {
+            return None;
+        }
+        let copied = copy_to_file(database, &shared.records).unwrap_or_else(|error| {
+            shared.health.review(FILE, &error);
+            tracing::warn!(
+                error = error.to_string(),
+                "the log stays in {FILE} for now, which makes saves slower; the node tries again, so check its disk if this repeats"
+            );
+            None
+        });
+        self.is_postponed = copied.is_none();
+        copied
+    }
+}
+
+/// Returns the version with which the number of commits is stored. Earlier releases would ignore
+/// the layout of the log's file, but they refuse a newer version of that number.
+pub(super) fn version_of_commits(log: Option<&LogFile>) -> FormatVersion {
+    log.map_or(FormatVersion::OLDEST, |_| FormatVersion::LOG_FILE)
 }
 
 /// Returns the index and the bytes of each entry within `indexes`.
@@ -104,10 +137,7 @@ pub(super) fn copy(from: &ReadTransaction, to: &WriteTransaction) -> Result<(), 
 
 /// Returns a durable `raft.log` with the entries of the table, or `None` if they are too many.
 /// After an error nothing has changed.
-pub(super) fn copy_to_file(
-    database: &Database,
-    records: &RecordsFile,
-) -> io::Result<Option<LogFile>> {
+fn copy_to_file(database: &Database, records: &RecordsFile) -> io::Result<Option<LogFile>> {
     let (mut writes, mut bytes) = (Vec::new(), 0);
     for entry in entries(database, 0..=u64::MAX)? {
         let (index, entry) = entry?;
