@@ -23,6 +23,7 @@
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
 //! - `recent_entries`: the cache of the entries that were read lately.
+//! - `waits`: a save waits neither for a stalled follower, nor for a pause after a restart.
 //! - `world`: the promises of `Simulation` itself.
 
 #![cfg(target_os = "linux")]
@@ -59,6 +60,7 @@ mod settling;
 mod sweeps;
 mod table_model;
 mod thin_replicas;
+mod waits;
 mod workflows;
 mod workload;
 mod world;

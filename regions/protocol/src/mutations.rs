@@ -226,6 +226,8 @@ pub enum Mutation {
     DropsSpaceRowEarly,
     /// A write leaves the old values of its rows in the node's cache (breaks T15).
     KeepsCachedEntries,
+    /// A leader sends records to a spare follower only with the next entry about leases.
+    ForgetsSpareFollower,
     /// A replica confirms a write to its log without a sync (breaks L25).
     SkipsSync,
     /// A replica reads the pages of its files without verifying their checksums.

@@ -284,7 +284,11 @@ impl SingletonManager {
                 self.membership
                     .handle_reply(cx, around, epoch, revision, &answer.reply);
                 // A node is eligible for leases only once it has seen itself in the member table.
-                if !was_listed && self.membership.is_listed(cx, around) {
+                // While a voter is missing, the usual pause lets that voter get its share too.
+                if !was_listed
+                    && self.membership.is_listed(cx, around)
+                    && around.knows_other_voters(cx)
+                {
                     around.refresh_soon(now);
                 }
             }

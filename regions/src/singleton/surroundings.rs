@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use crate::config::Overrun;
 use crate::hosting::Shapes;
-use crate::id::{self, Epoch, HostPort, MemberName, ProcessId, RegionName, ResourceId, Scope};
+use crate::id::{
+    self, Epoch, HostPort, MemberName, NodeName, ProcessId, RegionName, ResourceId, Scope,
+};
 use crate::lease::{Answer, Reply, Request, RequestKind, Time, Timing, majority};
 use crate::placement::{self, EligibleNode, MemberTables, RankDelay, TablesSummary, address};
 use crate::report::{HandedOff, RegionTable, RegionTables};
@@ -228,6 +230,22 @@ impl Surroundings {
         let all = &cx.region_set().regions;
         let heard = all.keys().filter(|it| self.regions.answers(cx.now(), it));
         heard.count() >= majority(all.len())
+    }
+
+    /// Returns whether the member tables have the record of each voter other than this node.
+    pub(super) fn knows_other_voters(&self, cx: &ManagerContext) -> bool {
+        let (now, own) = (cx.now(), &self.own.name);
+        cx.region_set().regions.keys().all(|region| {
+            let is_known = |node: &NodeName| {
+                let mut records = self
+                    .members
+                    .live(now, region)
+                    .filter_map(|it| it.record.as_ref());
+                (region, node) == (&own.region, &own.node) || records.any(|it| it.node == *node)
+            };
+            let status = self.regions.status(now, region);
+            status.answers && status.voters.iter().all(|it| is_known(&it.node))
+        })
     }
 
     pub(super) fn next_deadline(&self) -> Time {

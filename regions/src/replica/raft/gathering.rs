@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Batch, LogEntry, Types};
+use crate::mutations::Mutation;
 
 /// The longest time by which a message is delayed.
 const DELAY_MAX: Duration = Duration::from_millis(10);
@@ -74,6 +75,10 @@ impl Gathering {
         } else {
             (self.last.subscribe(), sent.last)
         };
-        let _ = timeout_at(sent.at + DELAY_MAX, indexes.wait_for(|it| *it > known)).await;
+        let news = indexes.wait_for(|it| *it > known);
+        if is_spare && Mutation::ForgetsSpareFollower.is_planted() {
+            return drop(news.await);
+        }
+        let _ = timeout_at(sent.at + DELAY_MAX, news).await;
     }
 }

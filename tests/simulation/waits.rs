@@ -1,0 +1,93 @@
+//! A save waits neither for a stalled follower, nor for a pause after a restart.
+
+use quorate::testing::{Simulation, SimulationError, random_below};
+use quorate_protocol::mutations::Mutation;
+use quorate_regions::prelude::*;
+use quorate_regions::testing::{TestCluster, TestNode};
+use tokio::time::{Instant, sleep};
+
+use crate::one_node::one_node;
+use crate::planted::is_found;
+use crate::{Outcome, seed_count};
+
+static COUNTERS: Name<Counter> = Name::new("counters");
+/// The time by which a stalled follower may delay a save.
+const DELAY_MAX: Duration = Duration::from_millis(15);
+/// A quarter of the lease term of a test cluster.
+const RENEW_INTERVAL: Duration = Duration::from_millis(500);
+
+#[actor]
+struct Counter(#[autosaved] u64);
+
+#[actor]
+impl Counter {
+    pub fn raise(&mut self) -> u64 {
+        self.0 += 1;
+        self.0
+    }
+}
+
+#[test]
+fn a_stalled_follower_hardly_delays_a_save() {
+    let simulation = Simulation::new().seeds(seed_count(4));
+    simulation.replays(0).run(stalls);
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_spare_follower_that_gets_no_records() {
+    is_found(Mutation::ForgetsSpareFollower, stalls, "a save has waited");
+}
+
+#[test]
+fn a_sole_node_saves_soon_after_a_restart() {
+    let simulation = Simulation::new().seeds(seed_count(10));
+    simulation.replays(0).run(async || -> Outcome {
+        let cluster = one_node(program).await?;
+        let node = cluster.node("east", 0);
+        for count in 1..=3 {
+            sleep(Duration::from_millis(random_below(1_000))).await;
+            let began = Instant::now();
+            node.restart().await?;
+            assert_eq!(node.keyed(COUNTERS).get("a").raise().await?, count);
+            assert!(began.elapsed() < RENEW_INTERVAL, "{:?}", began.elapsed());
+        }
+        Ok(())
+    });
+}
+
+fn program(node: ClusterBuilder) -> ClusterBuilder {
+    node.keyed(COUNTERS, |_| Counter::spec())
+}
+
+async fn stalls() -> Outcome {
+    let cluster = TestCluster::start(&[("east", 3)], program).await?;
+    cluster.settle().await?;
+    let caller = cluster.node("east", 0);
+    caller.keyed(COUNTERS).get("a").raise().await?;
+    let status = caller.cluster().status().await.expect("the node runs");
+    let leader = status.regions[0].voters.iter().find(|it| it.leads);
+    let leader = leader.expect("a settled region has a leader").node.as_str();
+    for follower in cluster.nodes().filter(|it| !it.name().ends_with(leader)) {
+        let usual = slowest_save(caller).await?;
+        follower.set_disk_delay(Duration::from_millis(200));
+        let stalled = slowest_save(caller).await?;
+        assert!(
+            stalled <= usual + DELAY_MAX,
+            "a save has waited for {stalled:?}, and usually for {usual:?}"
+        );
+        follower.set_disk_delay(Duration::ZERO);
+        sleep(Duration::from_secs(1)).await;
+    }
+    Ok(())
+}
+
+async fn slowest_save(node: &TestNode) -> Result<Duration, SimulationError> {
+    let (counter, mut slowest) = (node.keyed(COUNTERS).get("a"), Duration::ZERO);
+    for _ in 0..20 {
+        let began = Instant::now();
+        counter.raise().await?;
+        slowest = slowest.max(began.elapsed());
+    }
+    Ok(slowest)
+}
