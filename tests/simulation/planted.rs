@@ -38,7 +38,11 @@ pub(crate) fn is_found(
 fn a_reply_before_its_save() {
     let kinds = || Faults::CUTS | Faults::KILLS;
     let scenario = async || sweeps::disturbed(&[1, 1, 1], Program::Keys, kinds).await;
-    is_found(Mutation::RepliesBeforeSave, scenario, "was lost");
+    is_found(
+        Mutation::RepliesBeforeSave,
+        scenario,
+        "was lost | two different replies",
+    );
 }
 
 #[test]

@@ -84,7 +84,7 @@ fn finds_a_dropped_save_that_costs_the_lease() {
 fn finds_a_failed_read_that_is_final() {
     finds(
         ActorMutation::KeepsFailedRead,
-        "fails_read: true, save: None",
+        "fails_read: true, save: None | fails_read: true, save: Large",
     );
 }
 
