@@ -226,6 +226,8 @@ pub enum Mutation {
     DropsSpaceRowEarly,
     /// A write leaves the old values of its rows in the node's cache (breaks T15).
     KeepsCachedEntries,
+    /// A region reads its entries by key before it has ordered all of them (breaks K22).
+    TrustsBegunOrder,
     /// A leader sends records to a spare follower only with the next entry about leases.
     ForgetsSpareFollower,
     /// A replica confirms a write to its log without a sync (breaks L25).

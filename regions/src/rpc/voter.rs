@@ -356,7 +356,7 @@ impl Voter {
 
 /// Returns whether a node may read and write the data of a resource. The data of a regional name is
 /// for the nodes of its own region only.
-fn may_access(caller: &MemberName, resource: Option<&ResourceId>) -> bool {
+pub(super) fn may_access(caller: &MemberName, resource: Option<&ResourceId>) -> bool {
     let region = resource.and_then(|it| it.scope.region());
     region.is_none_or(|region| *region == caller.region)
 }
@@ -372,10 +372,10 @@ fn saved_state_of(request: &RequestKind) -> Option<&ResourceId> {
 }
 
 /// Returns the shard whose records an operation reads or writes.
-fn records_of(op: &RecordOp) -> Option<&ResourceId> {
+pub(super) fn records_of(op: &RecordOp) -> Option<&ResourceId> {
     match op {
         RecordOp::Read(shard, ..) | RecordOp::Write(shard, ..) => Some(shard),
-        RecordOp::Shards(_) | RecordOp::Barrier => None,
+        RecordOp::Shards(_) | RecordOp::Barrier | RecordOp::OrderEntries => None,
     }
 }
 

@@ -57,12 +57,15 @@ pub enum RecordOp {
     /// Changes nothing, but passes through the log. So the position in its answer is later than
     /// everything that the region has answered before.
     Barrier,
+    /// Orders some more entries of tables by their keys (K22). The reply is `Postponed` while any
+    /// are left. Only a leader that writes format 7 proposes this.
+    OrderEntries,
 }
 
 impl RecordOp {
     /// Returns whether the operation needs a log entry.
     pub fn is_write(&self) -> bool {
-        matches!(self, Self::Write(..) | Self::Barrier)
+        matches!(self, Self::Write(..) | Self::Barrier | Self::OrderEntries)
     }
 
     /// Returns the number of operations that this one counts for in a log entry. This bounds the

@@ -9,6 +9,7 @@
 //! - `holder`: loads, saves, lists and repairs, for the node that has the lease of a shard.
 //! - `import`, `shard_import`: copies all records into a region that recovers from a loss of data,
 //!   or that settles after the set of regions has changed.
+//! - `upgrade`: orders the entries that earlier formats have stored only by bucket.
 
 mod clustered;
 mod holder;
@@ -22,6 +23,7 @@ mod region;
 mod rows;
 mod shard_import;
 mod table;
+mod upgrade;
 
 pub use clustered::{CLUSTERED_END_BYTES, clustered};
 pub use holder::{
@@ -45,3 +47,4 @@ pub use region::RecordRegion;
 pub use rows::ShardRows;
 pub use table::directed;
 pub use table::{MemoryTable, RowIter, RowKey, RowTable, RowTableMut};
+pub use upgrade::EntryOrder;

@@ -2,7 +2,7 @@
 //! not depend on the size of the shard.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::{io, iter};
 
 use crate::lease::SaveLabel;
 
@@ -97,32 +97,52 @@ fn range(table: &dyn RowTable, rows: &ShardRows, range: &KeyRange) -> io::Result
         Some(bucket) => [(bucket, rows.bucket(table, bucket)?)].into(),
         None => rows.buckets(table)?,
     };
-    // A k-way merge: the next row of each bucket, with the rest of that bucket.
-    let mut fronts = BTreeMap::new();
-    for bucket in buckets.keys() {
-        let mut rest = rows.range(table, *bucket, range)?;
-        fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
-    }
-    let pop = if range.is_reversed {
-        BTreeMap::pop_last
-    } else {
-        BTreeMap::pop_first
-    };
-    let mut room = PageRoom::limited(range.limit);
     let mut page = RangePage {
         floors: floors(&buckets),
         ..RangePage::default()
     };
-    while let Some((key, (row, mut rest))) = pop(&mut fronts) {
+    let mut room = PageRoom::limited(range.limit);
+    let in_order: &mut dyn Iterator<Item = io::Result<(String, Versioned)>> =
+        if rows.is_ordered(range) {
+            &mut rows.range(table, None, range)?
+        } else {
+            let of_buckets = buckets.keys().map(|it| rows.range(table, Some(*it), range));
+            &mut merged(of_buckets, range.is_reversed)?
+        };
+    for next in in_order {
+        let (key, row) = next?;
         if !room.take(&key, row.head.bytes()) {
             page.has_more = true;
             break;
         }
         let row = rows.whole(table, key.as_bytes(), row)?;
         page.rows.push((key, row));
-        fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
     }
     Ok(page)
+}
+
+/// Merges the sorted rows of several buckets.
+fn merged<T, I: Iterator<Item = io::Result<(String, T)>>>(
+    buckets: impl Iterator<Item = io::Result<I>>,
+    is_reversed: bool,
+) -> io::Result<impl Iterator<Item = io::Result<(String, T)>>> {
+    // The next row of each bucket, with the rest of that bucket.
+    let mut fronts = BTreeMap::new();
+    let advance = |fronts: &mut BTreeMap<_, _>, mut rest: I| {
+        fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
+        io::Result::Ok(())
+    };
+    for rest in buckets {
+        advance(&mut fronts, rest?)?;
+    }
+    Ok(iter::from_fn(move || {
+        let (key, (row, rest)) = if is_reversed {
+            fronts.pop_last()?
+        } else {
+            fronts.pop_first()?
+        };
+        Some(advance(&mut fronts, rest).map(|()| (key, row)))
+    }))
 }
 
 fn heads(
@@ -146,18 +166,11 @@ fn heads(
             }
         }
     } else {
-        // A k-way merge: the next key of each bucket, with the rest of that bucket.
-        let mut fronts = BTreeMap::new();
-        for bucket in buckets.keys() {
-            let mut rest = rows.heads(table, *bucket, from.unwrap_or_default())?;
-            fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
-        }
-        while heads.len() <= limit
-            && let Some((key, (head, mut rest))) = fronts.pop_first()
-        {
-            heads.push((key, head));
-            fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
-        }
+        let from = from.unwrap_or_default();
+        let of_buckets = buckets.keys().map(|it| rows.heads(table, *it, from));
+        heads = merged(of_buckets, false)?
+            .take(limit + 1)
+            .collect::<io::Result<_>>()?;
     }
     let mut room = PageRoom::WHOLE;
     let fits = |(key, _): &&(String, _)| order == Order::Keys || room.take(key, None);

@@ -17,6 +17,7 @@ use super::reads::{read, size, summary};
 use super::record::{BucketSet, Head, Record};
 use super::rows::ShardRows;
 use super::table::{RowTable, RowTableMut};
+use super::upgrade;
 
 /// Once an answer has this size, the remaining reads of its request are postponed.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
@@ -59,6 +60,7 @@ impl<'a> RecordRegion<'a> {
         self.answer(|op| match op {
             RecordOp::Write(shard, epoch, op) => self.write(table, shard, *epoch, op),
             RecordOp::Barrier => Ok(RecordReply::Done),
+            RecordOp::OrderEntries => upgrade::order_entries(table),
             RecordOp::Shards(_) | RecordOp::Read(..) => Ok(RecordReply::Refused),
         })
     }
@@ -84,7 +86,9 @@ impl<'a> RecordRegion<'a> {
                     }
                     read(table, rows, question, self.is_new)?
                 }
-                RecordOp::Write(..) | RecordOp::Barrier => RecordReply::Refused,
+                RecordOp::Write(..) | RecordOp::Barrier | RecordOp::OrderEntries => {
+                    RecordReply::Refused
+                }
             };
             bytes += size(&reply);
             Ok(reply)

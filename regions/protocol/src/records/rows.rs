@@ -1,4 +1,4 @@
-//! The layout of a shard in a replica's table. It is stored data, so it never changes.
+//! The layout of a shard in a replica's table. It is stored data, so a change needs an upgrade.
 //!
 //! ```text
 //! key of the row              value
@@ -9,9 +9,12 @@
 //! 4 shard key                 a large record, stored apart so that listing heads skips it
 //! 5 shard agenda time key     empty: the key is due at this time
 //! 6 shard bucket label key    empty: the key was deleted by the save with this label
+//! 7 shard key                 the head of an entry of a table, with the record if that is small
+//! 8                           how far the rows of kind 7 are written; see `upgrade`
 //! ```
 //!
-//! The first byte is the kind of the row, and `shard` is the shard's number.
+//! The first byte is the kind of the row, and `shard` is the shard's number. An entry has its head
+//! twice: by bucket for the comparison of regions, and by key for reads (K22).
 //!
 //! Numbers are big-endian. The rows that every save changes lie close together, so that a save
 //! touches few pages of the file. A *head* describes a record: its label, its size and whether it
@@ -33,18 +36,23 @@ use super::record::{
     Agenda, BucketSummary, Head, Record, ShardTotals, Versioned, WallTime, bucket_of,
 };
 use super::table::{RowKey, RowTable, RowTableMut};
+use super::upgrade::EntryOrder;
 
 const COUNT: u8 = 0;
 const SHARD: u8 = 1;
 const BUCKET: u8 = 2;
-const HEAD: u8 = 3;
+pub(super) const HEAD: u8 = 3;
 const LARGE: u8 = 4;
 const DUE: u8 = 5;
 const TOMBSTONE: u8 = 6;
+const ORDERED: u8 = 7;
+pub(super) const ENTRY_ORDER: u8 = 8;
+/// The first key after all entries of tables, in a shard of rows.
+const ENTRIES_END: &str = "\u{4}";
 /// A byte that sorts after every bucket number and after every byte of UTF-8 text.
-const END: &[u8] = &[0xff];
+pub(super) const END: &[u8] = &[0xff];
 /// The length of a row key's prefix: its kind, its shard number, and its bucket or agenda.
-const PREFIX_BYTES: usize = 6;
+pub(super) const PREFIX_BYTES: usize = 6;
 /// The largest record that is stored in the same row as its head.
 const SMALL_BYTES_MAX: u32 = 2_048;
 
@@ -58,17 +66,25 @@ pub struct ShardRows {
     /// Saves below this label are refused, because the holder has stopped sending them (K3).
     pub(super) oldest: Option<SaveLabel>,
     pub(super) totals: ShardTotals,
+    /// `None` if no entry of this shard is ordered.
+    #[serde(skip)]
+    order: Option<EntryOrder>,
 }
 
 impl ShardRows {
     pub(super) fn read(table: &dyn RowTable, id: &ResourceId) -> io::Result<Self> {
-        Ok(get(table, &shard_key(id))?.unwrap_or_else(|| Self {
+        let mut rows = get(table, &shard_key(id))?.unwrap_or_else(|| Self {
             id: id.clone(),
             number: 0,
             fence: None,
             oldest: None,
             totals: ShardTotals::default(),
-        }))
+            order: None,
+        });
+        if rows.is_of_rows() {
+            rows.order = EntryOrder::read(table)?;
+        }
+        Ok(rows)
     }
 
     /// Lets `change` write rows of this shard, and stores the shard's own row after it.
@@ -120,15 +136,21 @@ impl ShardRows {
     }
 
     pub(super) fn load(&self, table: &dyn RowTable, key: &str) -> io::Result<Versioned> {
+        let is_ordered = self.has_all_ordered() && is_table_entry(key);
         let (bucket, key) = (bucket_of(key), key.as_bytes());
-        let Some(row) = get::<Versioned>(table, &self.key(HEAD, &[&[bucket], key]))? else {
+        let at = if is_ordered {
+            self.key(ORDERED, &[key])
+        } else {
+            self.key(HEAD, &[&[bucket], key])
+        };
+        let Some(row) = get::<Versioned>(table, &at)? else {
             let head = Head::missing(self.bucket(table, bucket)?.floor);
             return Ok(Versioned { head, record: None });
         };
         self.whole(table, key, row)
     }
 
-    /// Adds the record to a row, if the record is large and so is stored apart from its head.
+    /// Adds the record to a row, if the record is stored apart from that row.
     pub(super) fn whole(
         &self,
         table: &dyn RowTable,
@@ -137,6 +159,8 @@ impl ShardRows {
     ) -> io::Result<Versioned> {
         if is_large(row.head) {
             row.record = Some(get(table, &self.key(LARGE, &[key]))?.ok_or_else(damaged)?);
+        } else if lacks_small_record(&row) {
+            row = get(table, &self.key(ORDERED, &[key]))?.ok_or_else(damaged)?;
         }
         Ok(row)
     }
@@ -149,22 +173,31 @@ impl ShardRows {
         from: &str,
     ) -> io::Result<impl Iterator<Item = io::Result<(String, Head)>> + use<'a>> {
         let at = |key| self.key(HEAD, &[&[bucket], key]);
-        let head =
-            |(key, value): (Bytes, Bytes)| Ok((text(&key, 0)?, decode::<Versioned>(&value)?.head));
+        let head = |(key, value): (Bytes, Bytes)| {
+            Ok((text(&key, PREFIX_BYTES)?, decode::<Versioned>(&value)?.head))
+        };
         let rows = table.range(&at(from.as_bytes()), &at(END))?;
         Ok(rows.map(move |row| head(row?)))
     }
 
-    /// Returns the rows of a bucket in a range, without their large records.
+    /// Returns whether one seek finds all rows of a range, without its bucket (K22).
+    pub(super) fn is_ordered(&self, range: &KeyRange) -> bool {
+        self.has_all_ordered() && *range.to <= *ENTRIES_END
+    }
+
+    /// Returns the rows in a range, which may lack their records until they are
+    /// [whole](Self::whole). `bucket` is `None` for a range that [is ordered](Self::is_ordered).
     pub(super) fn range<'a>(
         &self,
         table: &'a dyn RowTable,
-        bucket: u8,
+        bucket: Option<u8>,
         range: &KeyRange,
     ) -> io::Result<impl Iterator<Item = io::Result<(String, Versioned)>> + use<'a>> {
-        let at = |key: &String| self.key(HEAD, &[&[bucket], key.as_bytes()]);
+        let kind = bucket.map_or(ORDERED, |_| HEAD);
+        let at = |key: &str| self.key(kind, &[bucket.as_slice(), key.as_bytes()]);
         let (from, to) = (at(&range.from), at((&range.to).max(&range.from)));
-        let decoded = |(key, value): (Bytes, Bytes)| Ok((text(&key, 0)?, decode(&value)?));
+        let start = at("").len();
+        let decoded = move |(key, value): (Bytes, Bytes)| Ok((text(&key, start)?, decode(&value)?));
         let rows = table.rows(&from, &to, range.is_reversed)?;
         Ok(rows.map(move |row| decoded(row?)))
     }
@@ -183,7 +216,10 @@ impl ShardRows {
         let entry = |key: Bytes| {
             let time = key.get(PREFIX_BYTES..).and_then(<[u8]>::first_chunk);
             let time = time.ok_or_else(damaged)?;
-            Ok((WallTime(u64::from_be_bytes(*time)), text(&key, time.len())?))
+            Ok((
+                WallTime(u64::from_be_bytes(*time)),
+                text(&key, PREFIX_BYTES + time.len())?,
+            ))
         };
         let rows = table.range(&from, &self.key(DUE, &[&[agenda as u8 + 1]]))?;
         Ok(rows.map(move |row| entry(row?.0)))
@@ -198,7 +234,7 @@ impl ShardRows {
     ) -> io::Result<impl Iterator<Item = io::Result<String>> + use<'a>> {
         let from = self.key(TOMBSTONE, &[&[bucket]]);
         let rows = table.range(&from, &self.tombstone_key(bucket, upto, END))?;
-        Ok(rows.map(|row| text(&row?.0, 2 * size_of::<u64>())))
+        Ok(rows.map(|row| text(&row?.0, PREFIX_BYTES + 2 * size_of::<u64>())))
     }
 
     /// Replaces the row of a key, and keeps all summaries and lists in step.
@@ -235,13 +271,33 @@ impl ShardRows {
         } else if is_large(old.head) {
             table.set(self.key(LARGE, &[key.as_bytes()]), None)?;
         }
-        let at = self.key(HEAD, &[&[bucket], key.as_bytes()]);
-        if head.has_row {
-            // The pair has the encoding of a `Versioned`, and needs no copy of the record.
-            put(table, at, &(head, record))
-        } else {
-            table.set(at, None)
+        self.set_head(table, key, head, record)
+    }
+
+    /// Writes or removes the head of a key, with its record if that is small.
+    pub(super) fn set_head(
+        &self,
+        table: &mut dyn RowTableMut,
+        key: &str,
+        head: Head,
+        mut record: Option<&Record>,
+    ) -> io::Result<()> {
+        let mut set = |at, record: Option<&Record>| {
+            if head.has_row {
+                // The pair has the encoding of a `Versioned`, and needs no copy of the record.
+                put(table, at, &(head, record))
+            } else {
+                table.set(at, None)
+            }
+        };
+        if self.order.is_some() && is_table_entry(key) {
+            set(self.key(ORDERED, &[key.as_bytes()]), record.take())?;
         }
+        set(self.key(HEAD, &[&[bucket_of(key)], key.as_bytes()]), record)
+    }
+
+    fn has_all_ordered(&self) -> bool {
+        self.order.as_ref().is_some_and(EntryOrder::is_complete)
     }
 
     /// Returns whether a key is an entry of a table or a row of an index. Removing these is
@@ -315,7 +371,7 @@ impl ShardRows {
         self.key(TOMBSTONE, &[&[bucket], &epoch, &version, key])
     }
 
-    fn key(&self, kind: u8, parts: &[&[u8]]) -> RowKey {
+    pub(super) fn key(&self, kind: u8, parts: &[&[u8]]) -> RowKey {
         let mut prefix = [kind; 5];
         prefix[1..].copy_from_slice(&self.number.to_be_bytes());
         RowKey::of(iter::once(&prefix[..]).chain(parts.iter().copied()))
@@ -328,28 +384,45 @@ fn shard_key(id: &ResourceId) -> RowKey {
     RowKey::of([&[SHARD], scope, region, b"/", name])
 }
 
+/// Returns whether a key in a shard of rows is that of an entry, which begins with its space.
+pub(super) fn is_table_entry(key: &str) -> bool {
+    key < ENTRIES_END
+}
+
+/// Returns whether a head by bucket belongs to a record that lies in the ordered row of its key.
+pub(super) fn lacks_small_record(row: &Versioned) -> bool {
+    row.record.is_none() && row.head.size.is_some() && !is_large(row.head)
+}
+
 fn is_large(head: Head) -> bool {
     head.size > Some(SMALL_BYTES_MAX)
 }
 
-/// Returns the text at the end of a row key, which begins `skipped` bytes after the prefix.
-fn text(key: &[u8], skipped: usize) -> io::Result<String> {
-    let bytes = key.get(PREFIX_BYTES + skipped..).ok_or_else(damaged)?;
+/// Returns the text at the end of a row key, which begins at the byte `start`.
+pub(super) fn text(key: &[u8], start: usize) -> io::Result<String> {
+    let bytes = key.get(start..).ok_or_else(damaged)?;
     String::from_utf8(bytes.to_vec()).map_err(|_| damaged())
 }
 
-fn get<T: DeserializeOwned>(table: &dyn RowTable, key: &RowKey) -> io::Result<Option<T>> {
+pub(super) fn get<T: DeserializeOwned>(
+    table: &dyn RowTable,
+    key: &RowKey,
+) -> io::Result<Option<T>> {
     let mut found = None;
     table.read(key, &mut |value| found = Some(decode(value)))?;
     found.transpose()
 }
 
-fn put(table: &mut dyn RowTableMut, key: RowKey, value: &impl Serialize) -> io::Result<()> {
+pub(super) fn put(
+    table: &mut dyn RowTableMut,
+    key: RowKey,
+    value: &impl Serialize,
+) -> io::Result<()> {
     let value = format::encode(FormatVersion::RECORDS, value).map_err(io::Error::other)?;
     table.set(key, Some(value.into()))
 }
 
-fn decode<T: DeserializeOwned>(value: &[u8]) -> io::Result<T> {
+pub(super) fn decode<T: DeserializeOwned>(value: &[u8]) -> io::Result<T> {
     Ok(format::decode(value).map_err(|_| damaged())?.1)
 }
 

@@ -12,7 +12,7 @@ use crate::lease::{
     CopyPage, OpKind, Outcome, Refusal, Reply, Request, RequestKind,
 };
 use crate::records::{
-    Agenda, Order, RecordAnswer, RecordOp, RecordReply, ShardOp, ShardRead, ShardRows,
+    Agenda, EntryOrder, Order, RecordAnswer, RecordOp, RecordReply, ShardOp, ShardRead, ShardRows,
 };
 use crate::replica::disk::{CheckpointHeader, Fullness, LogLayout};
 
@@ -90,6 +90,7 @@ fn encoded_types_are_those_of_the_golden_file() {
 
     // Since format 7.
     trace::<LogLayout>(&mut tracer, &samples);
+    trace::<EntryOrder>(&mut tracer, &samples);
 
     // Tracing the type `Batch` stops at its first list, so trace a value to reach the later parts.
     let binding = Binding {

@@ -6,11 +6,13 @@
 //! - `changes`: both kinds of runs, while regions are added and removed.
 //! - `page_calls`: the requests for many keys; `pages` has their schedules and costs.
 //! - `costs`: the messages that requests take, and work that needs several pages.
+//! - `entry_order`: a region orders its entries while they change.
 //!
 //! `RECORD_SEEDS=17..18` replaces the default seeds, to repeat a failed one or to run many more.
 
 mod changes;
 mod costs;
+mod entry_order;
 mod lineage;
 mod page_calls;
 mod pages;

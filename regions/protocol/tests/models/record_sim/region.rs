@@ -25,7 +25,7 @@ const SKIPS_MAX: usize = 100;
 /// The state of a region at one position of its log.
 #[derive(Clone, Default)]
 pub(super) struct Replica {
-    acceptor: Acceptor,
+    pub(super) acceptor: Acceptor,
     table: MemoryTable,
     index: u64,
 }
