@@ -20,6 +20,7 @@ use crate::replica::error::ProposeError;
 use crate::replica::handle::Replica;
 use crate::replica::raft::rpc_server::RpcServer;
 use crate::replica::raft::{Batch, Raft, quietly};
+use crate::replica::upgrade::EntryOrdering;
 use quorate_protocol::controller::StopCause;
 
 use super::proposals::{ENTRY_BYTES_MAX, PROPOSALS_MAX, propose_error};
@@ -77,6 +78,10 @@ impl Replica {
         let mut answer = if request.is_write() {
             inner.records.write(request, deadline).await?
         } else {
+            inner
+                .records
+                .ordering
+                .note_read(&request, self.format_version());
             let read = timeout_at(deadline, self.read_records(request));
             read.await.map_err(|_| ProposeError::TimedOut)??
         };
@@ -120,6 +125,7 @@ pub(in crate::replica) struct RecordQueue {
     writes: mpsc::Sender<WaitingWrite>,
     bytes: Arc<Semaphore>,
     reads: Arc<Semaphore>,
+    ordering: EntryOrdering,
 }
 
 struct WaitingWrite {
@@ -138,11 +144,13 @@ impl RecordQueue {
         tasks: &mut JoinSet<()>,
     ) -> Self {
         let (writes, waiting) = mpsc::channel(PROPOSALS_MAX);
+        let ordering = EntryOrdering::start(raft.clone(), Arc::clone(&server), tasks);
         tasks.spawn(erased(submit_all(raft, server, waiting)));
         Self {
             writes,
             bytes: Arc::new(Semaphore::new(WAITING_BYTES_MAX)),
             reads: Arc::new(Semaphore::new(READS_MAX)),
+            ordering,
         }
     }
 

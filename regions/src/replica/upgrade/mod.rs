@@ -1,10 +1,12 @@
-//! The parts of a replica that serve formats before the baseline.
+//! The parts of a replica that serve earlier formats.
 //!
-//! The next release deletes `old_leader`. [`read_old_snapshot`] stays, because a data directory may
-//! be of any age.
+//! The next release deletes `old_leader`. [`read_old_snapshot`] and `entry_order` stay, because a
+//! data directory may be of any age.
 
+mod entry_order;
 mod old_leader;
 
+pub(super) use entry_order::EntryOrdering;
 pub(super) use old_leader::FormatNudge;
 
 use crate::format::{self, DecodeError, FormatVersion};
