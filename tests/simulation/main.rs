@@ -18,7 +18,7 @@
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
 //! - `replies`: the saved replies of calls with a key.
 //! - `first_use`: a name that begins while a region is down.
-//! - `one_node`: the helpers of directed scenarios.
+//! - `one_node`: the helpers of directed scenarios; `counters` records their metrics.
 //! - `thin_replicas`: nodes without records.
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
@@ -37,6 +37,7 @@
 mod backups;
 mod bank;
 mod clocks;
+mod counters;
 #[cfg(feature = "slow")]
 mod couriers;
 mod creation;

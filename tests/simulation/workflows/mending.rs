@@ -4,11 +4,11 @@ use quorate_regions::prelude::*;
 use quorate_regions::workflows::{Steps, WorkflowOutcome};
 use tokio::time::sleep;
 
-use super::counters::Counters;
 use super::script::{
     DAY, DECLINE, Ending, GO, SCRIPTS, SECOND, WALLETS, act, acts, deploy, done, expect_stall,
     only, outcome, program, refusal, run, start, undoable,
 };
+use crate::counters::Counters;
 use crate::one_node::{command, problems};
 
 /// Fails after its commit for as long as Ann has no money.

@@ -7,7 +7,7 @@
 //! - `undoing`: the steps that are undone, and the cancellations that are refused.
 //! - `signals`: early and late signals, and deleted ids; `children`: children, reads and the time.
 //! - `families`: the books of a parent with its children, and workflows that cancel each other.
-//! - `mending`: the commands of an operator; `counters` records the metrics.
+//! - `mending`: the commands of an operator.
 //! - `flood`: the admission of starts.
 //! - `writes`: the writes of each kind of step.
 //! - `sweep`: orders under all faults, with deploys and restores; `box_office` is their program.
@@ -17,7 +17,6 @@
 mod box_office;
 mod calls;
 mod children;
-mod counters;
 mod deploys;
 mod families;
 #[cfg(feature = "slow")]

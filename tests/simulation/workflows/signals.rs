@@ -3,10 +3,10 @@
 use quorate_regions::workflows::{Steps, WorkflowOutcome};
 use tokio::time::sleep;
 
-use super::counters::Counters;
 use super::script::{
     ACT, DAY, Ending, GO, SCRIPTS, SECOND, WALLETS, act, done, only, outcome, run, start,
 };
+use crate::counters::Counters;
 
 const LEFT: &str = "quorate_workflow_signals_left_total";
 

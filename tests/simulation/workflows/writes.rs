@@ -4,8 +4,8 @@ use quorate_regions::prelude::*;
 use quorate_regions::workflows::Steps;
 use tokio::time::sleep;
 
-use super::counters::Counters;
 use super::script::{DAY, Ending, GO, SCRIPTS, SECOND, WALLETS, act, only, run, start};
+use crate::counters::Counters;
 
 /// Runs as many steps as its signal says, of the kind with which its id begins.
 async fn steps(w: Steps) -> Ending {

@@ -8,16 +8,23 @@ use std::sync::{Arc, Mutex};
 use metrics::{Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
 
 #[derive(Default)]
-pub(super) struct Counters(Mutex<BTreeMap<String, Arc<AtomicU64>>>);
+pub(crate) struct Counters(Mutex<BTreeMap<Key, Arc<AtomicU64>>>);
 
 impl Counters {
     /// Returns the sum of a counter over all its labels.
-    pub(super) fn sum(&self, name: &str) -> u64 {
-        self.named(name).load(Ordering::Relaxed)
+    pub(crate) fn sum(&self, name: &str) -> u64 {
+        self.sum_where(|key| key.name() == name)
     }
 
-    fn named(&self, name: &str) -> Arc<AtomicU64> {
-        Arc::clone(self.0.lock().unwrap().entry(name.to_owned()).or_default())
+    /// Returns the sum of a counter over those of its series that have a label with this value.
+    pub(crate) fn sum_with(&self, name: &str, value: &str) -> u64 {
+        self.sum_where(|key| key.name() == name && key.labels().any(|it| it.value() == value))
+    }
+
+    fn sum_where(&self, is_wanted: impl Fn(&Key) -> bool) -> u64 {
+        let counters = self.0.lock().unwrap();
+        let wanted = counters.iter().filter(|(key, _)| is_wanted(key));
+        wanted.map(|(_, it)| it.load(Ordering::Relaxed)).sum()
     }
 }
 
@@ -27,7 +34,8 @@ impl Recorder for Counters {
     fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
 
     fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
-        Counter::from_arc(self.named(key.name()))
+        let mut counters = self.0.lock().unwrap();
+        Counter::from_arc(counters.entry(key.clone()).or_default().clone())
     }
 
     fn register_gauge(&self, _: &Key, _: &Metadata<'_>) -> Gauge {
