@@ -81,7 +81,7 @@ mod work;
 
 // Actors that run, and the refs to them.
 pub use self::work::{
-    evict, is_busy, is_in_actor, is_in_stopping_actor, messages_of_idle, on_exit,
+    evict, is_busy, is_in_actor, is_in_stopping_actor, messages_of_idle, node_of, on_exit,
     open_work_deadline, set_evicted,
 };
 pub use crate::actor::refs::held_casts::CastLimits;

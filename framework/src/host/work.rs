@@ -11,6 +11,7 @@ use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::To;
+use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::guard::{SessionGuard, UntrustedSender};
 use crate::actor::request::reply::{Port, ReplyPort};
 use crate::actor::request::{Failure, Refusal};
@@ -19,11 +20,33 @@ use crate::admission::AdmissionQueue;
 use crate::header::Header;
 use crate::header::eviction::Eviction;
 use crate::header::monitor::{MonitorId, Watcher};
+use crate::id::NodeId;
 use crate::lease::Lease;
 use crate::runtime::erased::BoxFuture;
 use crate::storage::{
     Courier, CourierActivity, CourierPause, SaveError, StateStore, StoredState, empty_outbox,
 };
+
+/// Returns the node to which a call would go, or `None` for this process. Waits without a limit
+/// until a redirected ref has a location.
+pub async fn node_of<A: Actor>(actor: &ActorRef<A>) -> Option<NodeId> {
+    let mut at = ActorRef::raw(actor).clone();
+    if let To::Redirected(target) = &at.to {
+        at = match target.ready_for_call(0) {
+            Some((at, _)) => at,
+            None => {
+                Arc::clone(target)
+                    .next_for_call(0, Waiter::Begun)
+                    .await
+                    .raw?
+            }
+        };
+    }
+    match &at.to {
+        To::Remote(remote) => Some(remote.link.node().clone()),
+        To::Local(_) | To::Redirected(_) => None,
+    }
+}
 
 /// Returns whether the caller is a handler, a hook or a task of an actor.
 pub fn is_in_actor() -> bool {

@@ -40,6 +40,7 @@ pub(super) fn right_of(actor: &str, method: &str) -> Right {
             | "start_child"
             | "stop_child_with_shape"
             | "list"
+            | "index_rows"
             | "index_page"
             | "mark"
             | "release",

@@ -38,7 +38,7 @@ pub(crate) type Period = (u64, u64);
 
 /// The word for each group of workflows, and their number.
 #[cfg(any(feature = "cli", feature = "workflows"))]
-pub(crate) type JsonCounts = Vec<(String, usize)>;
+pub(crate) type JsonCounts = Vec<(String, u64)>;
 
 /// A workflow as it was a moment ago. Times are milliseconds since 1970.
 #[cfg(any(feature = "cli", feature = "workflows"))]
@@ -103,7 +103,6 @@ pub(super) mod answers {
 
     /// The most workflows in one answer. Their states are read concurrently.
     const PAGE_WORKFLOWS: usize = 256;
-    const COUNTED_ROWS: usize = 16_384;
     /// The time limit of a call to a workflow. It outlasts a fail-over.
     const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -212,10 +211,7 @@ pub(super) mod answers {
     async fn counts(actors: &Actors, period: Period) -> Result<JsonCounts, (u16, String)> {
         let mut counts = Vec::new();
         for (word, key) in [("stalled", 1), ("under way", 0)] {
-            counts.push((
-                word.to_owned(),
-                count(|| actors.index(OPEN).get(&key)).await?,
-            ));
+            counts.push((word.to_owned(), count(actors.index(OPEN).get(&key)).await?));
         }
         for (word, ending) in [
             ("done", Ending::Done),
@@ -223,27 +219,13 @@ pub(super) mod answers {
             ("failed", Ending::Failed),
             (AFTER_COMMIT, Ending::FailedAfterCommit),
         ] {
-            counts.push((
-                word.to_owned(),
-                count(|| ended(actors, ending, period)).await?,
-            ));
+            counts.push((word.to_owned(), count(ended(actors, ending, period)).await?));
         }
         Ok(counts)
     }
 
-    async fn count<K: TableKey + BorrowedKey>(
-        rows: impl Fn() -> IndexQuery<K, ()>,
-    ) -> Result<usize, (u16, String)> {
-        let (mut count, mut query) = (0, rows());
-        loop {
-            let page = query.limit(COUNTED_ROWS).await;
-            let page = page.map_err(|it| (NO_ANSWER, it.to_string()))?;
-            count += page.len();
-            match page.get(COUNTED_ROWS - 1) {
-                Some(last) => query = rows().after(&last.key, &last.actor),
-                None => return Ok(count),
-            }
-        }
+    async fn count<K: TableKey>(rows: IndexQuery<K, ()>) -> Result<u64, (u16, String)> {
+        rows.count().await.map_err(|it| (NO_ANSWER, it.to_string()))
     }
 
     async fn list<K: TableKey + BorrowedKey>(

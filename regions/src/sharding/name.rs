@@ -194,6 +194,18 @@ impl HostedName {
         records
     }
 
+    /// Returns the records of those of these shards that this node can read now.
+    pub(super) fn readable_shards(&self, shards: &[u8]) -> BTreeMap<u8, Arc<ShardRecords>> {
+        let held: Vec<_> = {
+            let held = self.held.lock();
+            let records = |shard: &u8| Some((*shard, held.get(&usize::from(*shard))?.upgrade()?));
+            shards.iter().filter_map(records).collect()
+        };
+        held.into_iter()
+            .filter(|(_, it)| it.serves_reads())
+            .collect()
+    }
+
     /// Reads a record from the nearest copy. `None` if only the holder knows where the record is,
     /// or whether its lifetime has ended.
     pub(super) async fn load_nearby(&self, key: &str) -> Option<Result<Option<Record>, SaveError>> {

@@ -34,6 +34,7 @@ pub(crate) use self::answers::{KeyAddress, Opened, Refused};
 pub(super) use self::held::HeldActors;
 pub(crate) use self::held::{HeldShard, ShardFactory};
 use super::children::ChildEntry;
+use super::index::IndexRead;
 use super::key_action::KeyAction;
 use super::name::HostedName;
 use super::shown_record::ShownRecord;
@@ -243,7 +244,20 @@ impl Shard {
         });
     }
 
-    /// See [`ShardRecords::index_page`].
+    /// Answers for this shard, and for those other shards of the request that this node holds.
+    pub(crate) fn index_rows(&mut self, mut request: IndexRead, reply: ReplyPort<EncodedAnswer>) {
+        let (name, number) = (Arc::clone(&self.name), self.number as u8);
+        self.answer_encoded(reply, |own| async move {
+            let mut held = name.readable_shards(&request.shards);
+            held.insert(number, own);
+            request.shards = held.keys().copied().collect();
+            request
+                .answer(|shard, range| held[&shard].index_page(range))
+                .await
+        });
+    }
+
+    /// Answers a reader of the previous release; see [`ShardRecords::index_page`].
     pub(crate) fn index_page(&mut self, range: IndexRange, reply: ReplyPort<EncodedAnswer>) {
         self.answer_encoded(
             reply,

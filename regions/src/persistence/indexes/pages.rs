@@ -1,6 +1,7 @@
 //! Reads a range of one index in one shard (X6). Nodes exchange these types, so their fields must
 //! stay as they are.
 
+use std::cmp::Ordering;
 use std::time::Duration;
 
 use quorate::durable::SaveError;
@@ -11,6 +12,7 @@ use tokio::time::timeout;
 use super::encoding::IndexId;
 use crate::persistence::ShardRecords;
 use crate::persistence::rows::RowHost;
+use crate::persistence::shard_records::StoreAccess;
 use crate::records::{KeyRange, PAGE_KEYS_MAX};
 
 /// The time for which a read waits for an incomplete index. That is enough to fill a small index.
@@ -38,7 +40,29 @@ pub(crate) struct IndexedPage {
     pub(crate) last: Option<String>,
 }
 
+impl IndexRange {
+    /// Compares two positions in the order of the range.
+    pub(crate) fn order(&self, a: &str, b: &str) -> Ordering {
+        if self.is_reversed { b.cmp(a) } else { a.cmp(b) }
+    }
+
+    /// Returns the part of the range that follows a position.
+    pub(crate) fn after(mut self, last: String) -> Self {
+        if self.is_reversed {
+            self.to = self.to.min(last);
+        } else {
+            self.from = self.from.max(last + "\0");
+        }
+        self
+    }
+}
+
 impl ShardRecords {
+    /// Returns whether this node still holds the shard, and its stores are open.
+    pub(crate) fn serves_reads(&self) -> bool {
+        self.backend.is_lease_valid() && matches!(self.access(), StoreAccess::Open(_))
+    }
+
     /// Returns the first rows of a range; `None` if `needs_complete` is set and the index is
     /// incomplete.
     pub(crate) async fn index_page(

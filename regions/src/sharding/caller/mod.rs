@@ -6,13 +6,15 @@
 //! - `places`: the places of a name, such as `eu` in `carts@eu`; `ref_names` has the names with
 //!   which refs are sent and saved.
 //! - `records`: reads, deletes and moves the records of a name, without their type.
+//! - `index_reads`: sends the read of an index to the nodes that hold its shards.
 //! - `cursor`: merges the keys of all shards; `usage` adds up the numbers and sizes of their
 //!   records.
 //! - `retry`: repeats a request while its shard moves; `error` has the reasons why one fails.
-//! - `upgrade`: compares the databases with holders of the previous release.
+//! - `upgrade`: compares the databases and reads indexes with holders of the previous release.
 
 mod cursor;
 mod error;
+mod index_reads;
 mod key_lookup;
 mod key_redirector;
 mod keyed;

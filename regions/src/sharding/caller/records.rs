@@ -14,7 +14,7 @@ use crate::config::StoreName;
 use crate::format;
 use crate::hosting::{ShownEntries, TablePosition, UnsentAnswer, UnsentRequest};
 use crate::id::{ResourceId, shard_of};
-use crate::persistence::{IndexRange, IndexedPage, KeyPage, MoveOrder, ShardStorage};
+use crate::persistence::{KeyPage, MoveOrder, ShardStorage};
 use crate::records::{Record, ShardUsage};
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::keyed::too_long;
@@ -23,21 +23,28 @@ use crate::sharding::shard::{EncodedAnswer, KEY_BYTES_MAX, Refused, Shard};
 use crate::sharding::shown_record::ShownRecord;
 
 use super::error::{ForgetError, ReadError};
+use super::index_reads::LostShards;
 use super::retry::ask;
 use super::upgrade;
 
-/// The handle for the records of one name. A clone costs two reference counts.
+/// The handle for the records of one name. A clone costs three reference counts.
 #[derive(Clone)]
 pub(crate) struct NamedRecords {
     pub(super) name: Arc<HostedName>,
     holders: Arc<[ActorRef<Shard>]>,
+    pub(super) lost: Arc<LostShards>,
 }
 
 impl NamedRecords {
     pub(crate) fn new(name: Arc<HostedName>, holders: Arc<[ActorRef<Shard>]>) -> Self {
         let check = upgrade::for_new_shards(Arc::downgrade(&holders));
         drop(name.compare_databases.set(check));
-        Self { name, holders }
+        let lost = Arc::new(LostShards::none_of(holders.len()));
+        Self {
+            name,
+            holders,
+            lost,
+        }
     }
 
     pub(crate) fn name(&self) -> &'static str {
@@ -92,16 +99,6 @@ impl NamedRecords {
             None | Some(Err(SaveError::InDoubt)) => self.record(key).await,
             Some(Err(error)) => Err(ReadError::Store(Refused::from(error).reason())),
         }
-    }
-
-    /// Returns the first rows that one shard has in a range; `None` if its index is not complete.
-    pub(in crate::sharding) async fn index_page(
-        &self,
-        shard: usize,
-        range: &IndexRange,
-    ) -> Result<Option<IndexedPage>, ReadError> {
-        let holder = &self.holders[shard];
-        read(|timeout| holder.index_page(range.clone()).timeout(timeout)).await
     }
 
     pub(crate) async fn forget(&self, key: &str) -> Result<(), ForgetError> {

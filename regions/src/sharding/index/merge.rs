@@ -1,95 +1,74 @@
-//! [`Merge`]: puts the pages of all shards in order, and decides which shards must be asked again
-//! (X6). Pure code.
-
-use std::cmp::Ordering;
+//! [`Merge`]: puts the pages of several shards in order, and decides which shards must be asked
+//! again (X6). A node merges the pages of its shards, and a reader those of the nodes. Pure code.
 
 use crate::mutations::Mutation;
 use crate::persistence::{IndexRange, IndexedPage};
-use crate::records::PAGE_KEYS_MAX;
-
-/// The first request asks each shard for four times its even share of the limit, plus this many
-/// rows.
-const SPARE_ROWS: usize = 6;
 
 /// The rows of one read so far.
 pub(super) struct Merge {
     range: IndexRange,
     limit: usize,
+    bytes_max: usize,
     /// The first rows that are known, in the order of the read.
     rows: Vec<(String, Vec<u8>)>,
-    shards: Vec<ShardProgress>,
-}
-
-#[derive(Clone)]
-enum ShardProgress {
-    Unasked,
-    /// The shard has returned its rows up to this position.
-    ReadUpTo(String),
-    Done,
+    /// Whether `rows` has reached one of the two limits.
+    is_full: bool,
+    /// The shards that may have further rows, each with the last position that it has covered.
+    open: Vec<(Vec<u8>, Option<String>)>,
 }
 
 impl Merge {
-    pub(super) fn new(range: IndexRange, limit: usize, shards: usize) -> Self {
+    /// Begins a read that ends after `limit` rows, or with the row that reaches `bytes_max`.
+    pub(super) fn new(range: IndexRange, shards: Vec<u8>, limit: usize, bytes_max: usize) -> Self {
         let is_empty = limit == 0 || range.from >= range.to;
         Self {
             range,
             limit,
+            bytes_max,
             rows: Vec::new(),
-            shards: vec![ShardProgress::Unasked; if is_empty { 0 } else { shards }],
+            is_full: false,
+            open: Vec::from_iter((!is_empty).then_some((shards, None))),
         }
     }
 
-    /// Returns a request for each shard that may still have a row among the first `limit` rows.
-    pub(super) fn requests(&self) -> Vec<(usize, IndexRange)> {
-        let last_row = self.rows.last().filter(|_| self.rows.len() == self.limit);
-        let share = |shards: usize| 4 * self.limit.div_ceil(shards) + SPARE_ROWS;
-        let request = |(shard, progress): (usize, &ShardProgress)| {
-            let mut range = self.range.clone();
-            let rows = match progress {
-                ShardProgress::Unasked => share(self.shards.len()),
-                ShardProgress::ReadUpTo(_) if Mutation::AsksShardsOnce.is_planted() => return None,
-                ShardProgress::ReadUpTo(last)
-                    if last_row.is_none_or(|it| self.order(last, &it.0).is_lt()) =>
-                {
-                    if range.is_reversed {
-                        range.to.clone_from(last);
-                    } else {
-                        range.from = format!("{last}\0");
-                    }
-                    // Ask for a large page, because recently deleted rows count towards the limit
-                    // of a page.
-                    self.limit.max(PAGE_KEYS_MAX / 8)
-                }
-                ShardProgress::ReadUpTo(_) | ShardProgress::Done => return None,
-            };
-            range.limit = rows.min(PAGE_KEYS_MAX) as u16;
-            Some((shard, range))
+    /// Returns the shards that may still have a row among the first ones, with the rest of their
+    /// range. The read is complete if there are none.
+    pub(super) fn take_requests(&mut self) -> Vec<(Vec<u8>, IndexRange)> {
+        let (range, end) = (&self.range, self.rows.last().filter(|_| self.is_full));
+        let request = |(shards, last): (_, Option<String>)| match last {
+            None => Some((shards, range.clone())),
+            Some(_) if Mutation::AsksShardsOnce.is_planted() => None,
+            Some(last) if end.is_some_and(|it| range.order(&last, &it.0).is_ge()) => None,
+            Some(last) => Some((shards, range.clone().after(last))),
         };
-        self.shards.iter().enumerate().filter_map(request).collect()
+        self.open.drain(..).filter_map(request).collect()
     }
 
-    pub(super) fn handle_pages(&mut self, pages: Vec<(usize, IndexedPage)>) {
-        let mut rows = std::mem::take(&mut self.rows);
-        for (shard, page) in pages {
-            self.shards[shard] = page
-                .last
-                .map_or(ShardProgress::Done, ShardProgress::ReadUpTo);
-            rows.extend(page.rows);
+    /// Adds pages, each with the shards that it covers.
+    pub(super) fn handle_pages(&mut self, pages: impl IntoIterator<Item = (Vec<u8>, IndexedPage)>) {
+        for (shards, page) in pages {
+            self.open.extend(page.last.map(|last| (shards, Some(last))));
+            self.rows.extend(page.rows);
         }
-        rows.sort_by(|a, b| self.order(&a.0, &b.0));
-        rows.truncate(self.limit);
-        self.rows = rows;
+        self.rows.sort_by(|a, b| self.range.order(&a.0, &b.0));
+        let mut bytes = 0;
+        let last = self
+            .rows
+            .iter()
+            .enumerate()
+            .position(|(at, (position, values))| {
+                bytes += position.len() + values.len();
+                at + 1 >= self.limit || bytes >= self.bytes_max
+            });
+        self.is_full = last.is_some();
+        self.rows.truncate(last.map_or(usize::MAX, |it| it + 1));
     }
 
-    pub(super) fn into_rows(self) -> Vec<(String, Vec<u8>)> {
-        self.rows
-    }
-
-    fn order(&self, a: &str, b: &str) -> Ordering {
-        if self.range.is_reversed {
-            b.cmp(a)
-        } else {
-            a.cmp(b)
+    pub(super) fn into_page(self) -> IndexedPage {
+        let last = self.rows.last().filter(|_| self.is_full);
+        IndexedPage {
+            last: last.map(|(position, _)| position.clone()),
+            rows: self.rows,
         }
     }
 }

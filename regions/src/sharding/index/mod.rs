@@ -2,11 +2,13 @@
 //! actors.
 //!
 //! - `query`: the read of a range, as users write it.
-//! - `merge`: puts the pages of all shards in order.
+//! - `node_read`: the part of a read that one node answers, for all shards that it holds.
+//! - `merge`: puts the pages of shards or nodes in order.
 //!
 //! The holder of each shard keeps its rows, in `persistence/indexes`.
 
 mod merge;
+mod node_read;
 mod query;
 
 use std::collections::BTreeMap;
@@ -22,6 +24,7 @@ use quorate::host::{
 };
 use quorate::message::Storable;
 
+pub(in crate::sharding) use self::node_read::{IndexAnswer, IndexRead};
 pub use self::query::{IndexError, IndexQuery, IndexRow};
 use crate::persistence::{IndexFunction, IndexId, push_value};
 

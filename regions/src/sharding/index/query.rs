@@ -1,4 +1,5 @@
-//! [`IndexQuery`]: reads the rows of an index by key or by range, from the holders of all shards.
+//! [`IndexQuery`]: reads the rows of an index by key or by range, from the nodes that hold its
+//! shards.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -13,7 +14,10 @@ use quorate::{Actor, System};
 
 use super::Index;
 use super::merge::Merge;
-use crate::persistence::{IndexId, IndexRange, key_start, split_position, split_values};
+use super::node_read::IndexRead;
+use crate::persistence::{
+    IndexId, IndexRange, IndexedPage, key_start, split_position, split_values,
+};
 use crate::sharding::caller::{KeyedActors, NamedRecords, ReadError};
 
 /// The most rows that one read returns.
@@ -27,7 +31,8 @@ const END: &str = "\u{100}";
 /// snapshot: an actor whose row is just changing may be in it with the old row, the new one, both
 /// or neither.
 ///
-/// Each read asks the holders of all 64 shards, and waits up to 30 s for one that moves.
+/// A read asks each node that holds a shard of the name, and waits up to 30 s for a shard that
+/// moves.
 #[must_use = "an index is read by `.await`"]
 pub struct IndexQuery<K, V> {
     query: UntypedQuery,
@@ -145,11 +150,23 @@ impl<K: TableKey, V: Storable> IndexQuery<K, V> {
         self
     }
 
-    /// Returns the rows that exist, instead of failing with [`IndexError::Incomplete`]. Some of
-    /// them may then be out of date.
+    /// Returns the rows that can be had now, instead of failing with [`IndexError::Incomplete`] or
+    /// waiting for a lost node. Some of them may be out of date. The rows of a node that is silent
+    /// for a second are left out.
     pub fn even_if_incomplete(mut self) -> Self {
         self.query.range.needs_complete = false;
         self
+    }
+
+    /// Returns the number of rows, up to the [`limit`](Self::limit) if there is one. The nodes
+    /// count the rows without sending them, so there may be more than 65,536. The time grows with
+    /// the result.
+    ///
+    /// # Errors
+    ///
+    /// Those of a read, except for [`IndexError::TooManyRows`].
+    pub async fn count(self) -> Result<u64, IndexError> {
+        self.query.count().await
     }
 
     /// Reads only the rows of one shard.
@@ -220,40 +237,53 @@ impl UntypedQuery {
         self.range.to = position.min(std::mem::take(&mut self.range.to));
     }
 
-    fn read(mut self) -> BoxFuture<'static, Result<EncodedRows, IndexError>> {
-        match self.after.take() {
-            Some(last) if self.range.is_reversed => self.end_before(last),
-            Some(last) => self.begin_at(last + "\0"),
-            None => {}
-        }
+    fn read(self) -> BoxFuture<'static, Result<EncodedRows, IndexError>> {
         Box::pin(async move {
-            let unregistered = |why| IndexError::Unavailable(ReadError::Store(why));
-            let (records, system) = self.source.map_err(unregistered)?;
-            let (limit, records) = (self.limit.min(ROWS_MAX + 1), &records);
-            let mut merge = Merge::new(
-                self.range,
-                limit,
-                self.shard.map_or(records.holders().len(), |_| 1),
-            );
-            loop {
-                let pages = merge
-                    .requests()
-                    .into_iter()
-                    .map(|(shard, range)| async move {
-                        let page = records
-                            .index_page(self.shard.unwrap_or(shard), &range)
-                            .await;
-                        let page = page.map_err(IndexError::Unavailable)?;
-                        Ok((shard, page.ok_or(IndexError::Incomplete)?))
-                    });
-                match try_join_all(pages).await? {
-                    pages if pages.is_empty() => break,
-                    pages => merge.handle_pages(pages),
-                }
-            }
-            let rows = Some(merge.into_rows()).filter(|it| it.len() <= ROWS_MAX);
+            let (page, _, system) = self.ask(false).await?;
+            let rows = Some(page.rows).filter(|it| it.len() <= ROWS_MAX);
             Ok((rows.ok_or(IndexError::TooManyRows)?, system))
         })
+    }
+
+    fn count(self) -> BoxFuture<'static, Result<u64, IndexError>> {
+        Box::pin(async move { Ok(self.ask(true).await?.1) })
+    }
+
+    /// Asks the nodes until none has a further row within the limit. Returns the rows, or else
+    /// their number.
+    async fn ask(self, only_counts: bool) -> Result<(IndexedPage, u64, System), IndexError> {
+        let unregistered = |why| IndexError::Unavailable(ReadError::Store(why));
+        let (records, system) = self.source.map_err(unregistered)?;
+        let range = self.after.into_iter().fold(self.range, IndexRange::after);
+        let limit = if only_counts {
+            self.limit
+        } else {
+            self.limit.min(ROWS_MAX + 1)
+        };
+        let shards = self
+            .shard
+            .map_or(0..records.holders().len(), |it| it..it + 1);
+        let shards = shards.map(|it| it as u8).collect();
+        let (mut merge, mut count) = (Merge::new(range, shards, limit, usize::MAX), 0);
+        let limit = limit as u64;
+        while count < limit {
+            let mut reads = Vec::new();
+            for (shards, range) in merge.take_requests() {
+                reads.push(records.read_index(IndexRead {
+                    range,
+                    shards,
+                    limit,
+                    only_counts,
+                }));
+            }
+            if reads.is_empty() {
+                break;
+            }
+            let answers: Vec<_> = try_join_all(reads).await?.into_iter().flatten().collect();
+            count += answers.iter().map(|it| it.count).sum::<u64>();
+            merge.handle_pages(answers.into_iter().map(|it| (it.shards, it.page)));
+        }
+        Ok((merge.into_page(), count.min(limit), system))
     }
 }
 

@@ -1,5 +1,6 @@
 //! The side of a shard in the comparison of databases with holders of 0.1.4, which `caller/upgrade`
-//! carries out. The next release deletes this folder, and the method `database_id` of a shard.
+//! carries out. The next release deletes this folder, and the methods `database_id` and
+//! `index_page` of a shard.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;

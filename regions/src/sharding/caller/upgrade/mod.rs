@@ -1,5 +1,5 @@
-//! Compares the databases of all holders of a name, before a shard is put into one. A holder of
-//! 0.1.4 takes part in no other comparison. The next release deletes this folder.
+//! Requests to holders of 0.1.4. Such a holder compares its databases only when it is asked for
+//! them, and reads an index only in one shard. The next release deletes this folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -12,7 +12,8 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::config::StoreName;
-use crate::persistence::{DatabaseId, check_distinct};
+use crate::persistence::{DatabaseId, IndexRange, check_distinct};
+use crate::sharding::index::{IndexAnswer, IndexRead};
 use crate::sharding::shard::Shard;
 use crate::sharding::upgrade::DatabaseComparison;
 
@@ -21,6 +22,18 @@ use super::records::read;
 
 /// The time for which the new shards of a node reuse the result of a failed comparison.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(2);
+
+/// Reads an index with one request for each shard.
+pub(super) async fn read_each_shard(
+    holders: &[ActorRef<Shard>],
+    request: IndexRead,
+) -> Result<Option<IndexAnswer>, ReadError> {
+    let page_of = |shard: u8, range: IndexRange| async move {
+        let holder = &holders[usize::from(shard)];
+        read(|timeout| holder.index_page(range.clone()).timeout(timeout)).await
+    };
+    request.answer(page_of).await
+}
 
 /// Fails unless each store name leads all holders to the same database, and no two store names lead
 /// to the same database.

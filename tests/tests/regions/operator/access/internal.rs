@@ -68,7 +68,8 @@ decisions! {
         "": own_plan disk retire_own unreached own_state,
     }
     Shard "quorate-regions::Shard" "purses.shard-0" {
-        "client operator": open open_for_actor start_child stop_child_with_shape list index_page mark release,
+        "client operator": open open_for_actor start_child stop_child_with_shape list
+            index_rows index_page mark release,
         "backup operator": record keys,
         "operator": forget,
         "": act storage move_records shown_record drop_message shown_entries unsent
