@@ -1,8 +1,10 @@
-//! Reads by key, by range and in pages, in places, and at a distance.
+//! Reads and counts by key, by range and in pages, in places, at a distance, and with lost nodes.
 
+use quorate::testing::SimulationError;
 use quorate_protocol::mutations::Mutation;
+use quorate_regions::config::ConfigBuilder;
 use quorate_regions::keyed::{Index, IndexError, IndexQuery};
-use quorate_regions::testing::TestCluster;
+use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -10,6 +12,7 @@ use super::{
     with_indexes,
 };
 use crate::Outcome;
+use crate::counters::Counters;
 use crate::planted::is_found;
 
 async fn read(query: IndexQuery<u8, ()>) -> Vec<(u8, String)> {
@@ -47,6 +50,18 @@ async fn pages() -> Outcome {
     assert_eq!(read(index().range(9..=100)).await, all[180..201]);
     assert_eq!(read(index().range(255..)).await, all[355..]);
     assert_eq!(read(index().limit(0)).await, []);
+    for (query, count) in [
+        (index(), 356),
+        // The rows of "many" need a second page.
+        (index().limit(400), 356),
+        (index().rev().limit(400), 356),
+        (index().limit(300), 300),
+        (index().range(1..3), 40),
+        (index().after(&9, "199"), 156),
+        (index().get(&50), 0),
+    ] {
+        assert_eq!(query.count().await, Ok(count));
+    }
     for is_reversed in [false, true] {
         let page = || if is_reversed { index().rev() } else { index() }.limit(50);
         let mut rows = read(page()).await;
@@ -69,6 +84,88 @@ fn the_rows_of_one_actor_with_the_same_key_all_count_and_share_a_page() {
         let index = || node.keyed(PHOTOS).index(TAGGED).limit(1);
         assert_eq!(read(index()).await, vec![(1, "a".to_owned()); 3]);
         assert_eq!(read(index().after(&1, "a")).await, [(2, "a".to_owned())]);
+        assert_eq!(node.keyed(PHOTOS).index(TAGGED).count().await, Ok(4));
+        Ok(())
+    });
+}
+
+async fn three_nodes() -> Result<TestCluster, SimulationError> {
+    let cluster = TestCluster::start(&[("east", 3)], with_indexes).await?;
+    cluster.settle().await?;
+    tag_many(cluster.node("east", 0), 200).await?;
+    sleep(10 * SECOND).await;
+    Ok(cluster)
+}
+
+#[test]
+fn a_read_or_a_count_asks_each_node_once() {
+    run(async || {
+        let counters = Counters::default();
+        let _recording = metrics::set_default_local_recorder(&counters);
+        let requests = || counters.sum_with("quorate_messages_total", "quorate-regions::Shard");
+        let cluster = three_nodes().await?;
+        let index = || cluster.node("east", 1).keyed(PHOTOS).index(TAGGED);
+        let before = requests();
+        assert_eq!(read(index().get(&3)).await.len(), 20);
+        assert_eq!(read(index().limit(150)).await.len(), 150);
+        assert_eq!(index().count().await, Ok(200));
+        sleep(SECOND).await;
+        assert_eq!(requests() - before, 3 * 3);
+        Ok(())
+    });
+}
+
+#[test]
+fn a_read_that_may_be_incomplete_waits_for_no_lost_node_and_any_other_has_all_rows() {
+    for lose in [TestNode::cut, |it: &TestNode| it.freeze(60 * SECOND)] {
+        run(async || {
+            let cluster = three_nodes().await?;
+            let index = || cluster.node("east", 0).keyed(PHOTOS).index(TAGGED);
+            let status = cluster.node("east", 0).cluster().status().await;
+            let leads = |at: usize| {
+                status
+                    .as_ref()
+                    .is_some_and(|it| it.regions[0].voters[at].leads)
+            };
+            lose(cluster.node("east", if leads(1) { 2 } else { 1 }));
+            let began = Instant::now();
+            let (some, all) = tokio::join!(
+                async { (read(index().even_if_incomplete()).await, began.elapsed()) },
+                read(index())
+            );
+            assert!(
+                (100..170).contains(&some.0.len()) && some.1 < 1_300 * MS,
+                "{some:?}"
+            );
+            assert_eq!(all.len(), 200);
+            sleep(5 * SECOND).await;
+            assert_eq!(read(index().even_if_incomplete()).await, all);
+            Ok(())
+        });
+    }
+}
+
+#[test]
+fn only_the_first_read_waits_a_second_for_shards_that_no_node_can_take() {
+    run(async || {
+        let regions = [("east", 1), ("west", 1), ("north", 1)];
+        let configure = |it: ConfigBuilder| it.set("singletons.photos.home", ["west"]);
+        let cluster = TestCluster::start_with(&regions, configure, with_indexes).await?;
+        cluster.settle().await?;
+        let node = cluster.node("east", 0);
+        tag(node, "a", &[1]).await?;
+        let rows = || read(node.keyed(PHOTOS).index(TAGGED).even_if_incomplete());
+        cluster.kill("west").await;
+        sleep(10 * SECOND).await;
+        for wait_max in [1_300 * MS, 10 * MS] {
+            let began = Instant::now();
+            assert_eq!(rows().await, []);
+            assert!(began.elapsed() < wait_max, "{:?}", began.elapsed());
+        }
+        cluster.restart("west").await?;
+        cluster.settle().await?;
+        sleep(5 * SECOND).await;
+        assert_eq!(rows().await, [(1, "a".to_owned())]);
         Ok(())
     });
 }
@@ -101,9 +198,7 @@ fn an_index_shows_a_save_within_half_a_second_at_a_distance() {
 fn each_place_has_its_own_rows_and_a_regional_place_keeps_them_in_its_region() {
     run(async || {
         let regions = [("east", 1), ("west", 1), ("north", 1)];
-        let configure = |it: quorate_regions::config::ConfigBuilder| {
-            it.set("singletons.photos.scope", "region")
-        };
+        let configure = |it: ConfigBuilder| it.set("singletons.photos.scope", "region");
         let cluster = TestCluster::start_with(&regions, configure, with_indexes).await?;
         cluster.settle().await?;
         let photos = cluster.node("east", 0).keyed(PHOTOS);
