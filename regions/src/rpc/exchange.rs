@@ -7,11 +7,14 @@ use quorate::{ActorRef, CallError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::format::FormatVersion;
 use crate::lease::{
     Answer, ChangeReply, ChangeRequest, Outcome, Refusal, Reply, Request, RequestKind,
 };
 use crate::records::{RecordAnswer, RecordOp, RecordRequest};
+use crate::replica::ProposeError;
 
+use super::own_leader::OwnLeader;
 use super::voter::{LeaseReply, Voter};
 
 /// A message to a region's leader, which may be repeated.
@@ -32,6 +35,17 @@ pub(super) trait Exchange: Serialize + Sync {
 
     /// Returns whether each request of the message has its answer.
     fn is_complete(answer: &Self::Answer) -> bool;
+
+    /// Returns the answer of this node's own replica, and the format that it writes. Returns `None`
+    /// if the message must take the way through the replica's [`Voter`].
+    fn ask_directly(
+        &self,
+        _: &OwnLeader,
+        _timeout: Duration,
+    ) -> impl Future<Output = Option<(Result<Self::Answer, ProposeError>, FormatVersion)>> + Send
+    {
+        std::future::ready(None)
+    }
 
     /// Sends the encoded message.
     fn send(
@@ -99,6 +113,16 @@ impl Exchange for RecordRequest {
 
     fn is_complete(answer: &Self::Answer) -> bool {
         answer.is_some()
+    }
+
+    async fn ask_directly(
+        &self,
+        leader: &OwnLeader,
+        timeout: Duration,
+    ) -> Option<(Result<Self::Answer, ProposeError>, FormatVersion)> {
+        let replica = leader.for_request(self)?;
+        let answer = replica.handle_records(self.clone(), timeout).await;
+        Some((answer.map(Some), replica.format_version()))
     }
 
     async fn send(

@@ -5,6 +5,7 @@
 //! - `own_disk`: the problems of this node's disk, and the actor that reports them.
 //! - `remote_region`: sends requests to the leader of a region. `exchange` defines the kinds of
 //!   requests.
+//! - `own_leader`: passes record requests to a leader in this process.
 //! - `search_lock`: lets one request at a time look for that leader.
 //! - `all_regions`: requests that go to all regions at once.
 //! - `region_book`: the regions that this node knows, each with a discovery and a `RemoteRegion`.
@@ -17,6 +18,7 @@ mod all_regions;
 mod exchange;
 mod heard_clock;
 mod own_disk;
+mod own_leader;
 mod region_book;
 mod remote_actors;
 mod remote_region;
@@ -28,6 +30,7 @@ mod voter;
 pub(crate) use all_regions::{find_leaders, release_dead};
 pub(crate) use heard_clock::{HeardClock, HeardClocks};
 pub(crate) use own_disk::{DISK_REPORTER, DiskReporter, OwnDisk};
+pub(crate) use own_leader::OwnLeader;
 pub(crate) use region_book::{KnownRegions, RegionBook, RegionList, RemoteRegions};
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
 pub(crate) use sessions::{AddressBook, ReachError, Sessions};

@@ -15,6 +15,7 @@ use crate::discovery::{Contacts, Discovery};
 use crate::id::RegionName;
 use crate::lease::{Introductions, RegionSet};
 
+use super::own_leader::OwnLeader;
 use super::remote_actors::RemoteActors;
 use super::remote_region::RemoteRegion;
 use super::voter::Voter;
@@ -131,14 +132,25 @@ impl RegionList {
 pub(crate) struct RemoteRegions {
     regions: KnownRegions,
     actors: Arc<RemoteActors<Voter>>,
+    own_leader: Option<OwnLeader>,
     remotes: Mutex<BTreeMap<RegionName, Arc<RemoteRegion>>>,
 }
 
 impl RemoteRegions {
     pub(crate) fn new(regions: KnownRegions, actors: Arc<RemoteActors<Voter>>) -> Arc<Self> {
+        Self::with_own_leader(regions, actors, None)
+    }
+
+    /// Lets record requests skip the voter of this node while its replica leads.
+    pub(crate) fn with_own_leader(
+        regions: KnownRegions,
+        actors: Arc<RemoteActors<Voter>>,
+        own_leader: Option<OwnLeader>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             regions,
             actors,
+            own_leader,
             remotes: Mutex::default(),
         })
     }
@@ -155,7 +167,8 @@ impl RemoteRegions {
             return Some(Arc::clone(remote));
         }
         remotes.retain(|name, _| list.get(name).is_some());
-        let remote = RemoteRegion::new(region.clone(), contacts.clone(), Arc::clone(&self.actors));
+        let (actors, own_leader) = (Arc::clone(&self.actors), self.own_leader.clone());
+        let remote = RemoteRegion::new(region.clone(), contacts.clone(), actors, own_leader);
         let remote = Arc::new(remote);
         remotes.insert(region.clone(), Arc::clone(&remote));
         Some(remote)

@@ -56,6 +56,10 @@ impl<A: Actor> RemoteActors<A> {
         }
     }
 
+    pub(super) fn is_own(&self, actor: &ActorRef<A>) -> bool {
+        *actor == self.own_actor
+    }
+
     /// Returns the actor of `node`, and connects to it if needed.
     pub(crate) async fn get(
         &self,

@@ -32,6 +32,7 @@ use crate::replica::transfer_time;
 use crate::upgrade;
 
 use super::exchange::Exchange;
+use super::own_leader::OwnLeader;
 use super::remote_actors::RemoteActors;
 use super::search_lock::SearchLock;
 use super::sessions::ReachError;
@@ -62,6 +63,7 @@ pub(crate) struct RemoteRegion {
     region: RegionName,
     contacts: watch::Receiver<Contacts>,
     actors: Arc<RemoteActors<Voter>>,
+    own_leader: Option<OwnLeader>,
     /// The address of the voter that answered last.
     leader: Mutex<Option<HostPort>>,
     search: SearchLock,
@@ -99,11 +101,13 @@ impl RemoteRegion {
         region: RegionName,
         contacts: watch::Receiver<Contacts>,
         actors: Arc<RemoteActors<Voter>>,
+        own_leader: Option<OwnLeader>,
     ) -> Self {
         Self {
             region,
             contacts,
             actors,
+            own_leader,
             leader: Mutex::new(None),
             search: SearchLock::default(),
             silent: Mutex::default(),
@@ -220,18 +224,16 @@ impl RemoteRegion {
             (3 * *self.round_trip.lock()).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer
         };
         let answered = self.call_until_answered(requests, Instant::now() + timeout, patience);
-        let answered = tokio::time::timeout(timeout, answered).await;
-        answered.ok().flatten()
+        tokio::time::timeout(timeout, answered).await.ok()
     }
 
-    /// Tries the region's nodes until one answers. Returns `None` only if the requests cannot be
-    /// encoded.
+    /// Tries the region's nodes until one answers.
     async fn call_until_answered<E: Exchange + ?Sized>(
         &self,
         requests: &E,
         deadline: Instant,
         patience: Duration,
-    ) -> Option<E::Answer> {
+    ) -> E::Answer {
         let (mut backoff, is_urgent) = (BACKOFF, requests.is_urgent());
         let mut late: BTreeMap<HostPort, VoterCall<'_, E::Answer>> = BTreeMap::new();
         loop {
@@ -240,7 +242,6 @@ impl RemoteRegion {
                 .take(|| is_urgent || self.leader.lock().is_some())
                 .await;
             let version = self.version();
-            let bytes: Arc<[u8]> = format::encode(version, requests).ok()?.into();
             let mut next = self.leader.lock().clone();
             // The other contacts. They are listed only when there is no known leader left to try.
             let mut others: Option<Vec<HostPort>> = None;
@@ -259,8 +260,7 @@ impl RemoteRegion {
                 }
                 let relays = relay.as_ref() == Some(&node);
                 let mut call = late.remove(&node).unwrap_or_else(|| {
-                    let bytes = Arc::clone(&bytes);
-                    Box::pin(self.call_voter::<E>(node.clone(), bytes, relays, deadline))
+                    Box::pin(self.call_voter(node.clone(), requests, version, relays, deadline))
                 });
                 let result = tokio::time::timeout(patience, &mut call).await;
                 let result = result.unwrap_or_else(|_| {
@@ -307,7 +307,7 @@ impl RemoteRegion {
                             astray = None;
                             break;
                         }
-                        return Some(answers);
+                        return answers;
                     }
                     CallResult::NotLeader(Some(named))
                         if tried.contains(&named)
@@ -335,8 +335,8 @@ impl RemoteRegion {
                     }
                 }
             }
-            if astray.is_some() {
-                return astray;
+            if let Some(answers) = astray {
+                return answers;
             }
             tokio::time::sleep(backoff.next_pause()).await;
             drop(guard);
@@ -376,7 +376,8 @@ impl RemoteRegion {
     async fn call_voter<E: Exchange + ?Sized>(
         &self,
         node: HostPort,
-        bytes: Arc<[u8]>,
+        requests: &E,
+        version: FormatVersion,
         relay: bool,
         deadline: Instant,
     ) -> CallResult<E::Answer> {
@@ -394,6 +395,18 @@ impl RemoteRegion {
                 ..
             })) => return self.note_rejection(error.to_string()),
             Err(_) => return CallResult::Unreachable,
+        };
+        if let Some(leader) = self
+            .own_leader
+            .as_ref()
+            .filter(|_| self.actors.is_own(&voter))
+            && let Some((answer, written)) = requests.ask_directly(leader, left()).await
+        {
+            self.version.store(written.number(), Ordering::Relaxed);
+            return answer.map_or(CallResult::Failed, CallResult::Answered);
+        }
+        let Ok(bytes) = format::encode(version, requests) else {
+            return CallResult::Failed;
         };
         let asked = Instant::now();
         match E::send(&voter, &bytes, relay, left()).await {

@@ -53,8 +53,8 @@ use crate::persistence::{QuorumStore, Stores};
 use crate::replica::{CheckedDir, StartError};
 use crate::report::OtherNodes;
 use crate::rpc::{
-    APP, AddressBook, DISK_REPORTER, DiskReporter, FORMATION_CALLS_MAX, LEASE, OwnDisk, OwnNode,
-    OwnReplica, RegionBook, RemoteActors, RemoteRegions, STORE, Sessions, VOTER, Voter,
+    APP, AddressBook, DISK_REPORTER, DiskReporter, FORMATION_CALLS_MAX, LEASE, OwnDisk, OwnLeader,
+    OwnNode, OwnReplica, RegionBook, RemoteActors, RemoteRegions, STORE, Sessions, VOTER, Voter,
     VoterConfig,
 };
 use crate::sharding::NamedRecords;
@@ -257,9 +257,13 @@ impl NodeRuntime {
             timing(config),
             HostClock::start(ClockRole::Holder, drift),
             [(); 3].map(|()| {
-                RemoteRegions::new(
+                RemoteRegions::with_own_leader(
                     known.clone(),
                     voters(connections.sessions(store.clone(), STORE)),
+                    Some(OwnLeader {
+                        node: own_node.name.clone(),
+                        replica: replica.clone(),
+                    }),
                 )
             }),
         );
