@@ -10,6 +10,7 @@
 //! which tokio gives to a free worker.
 //!
 //! The pause between two checks is [`PAUSE_MIN`] after a stall, and doubles up to [`PAUSE_MAX`].
+//! Each check costs a wake-up, so a program that has had no stall for a while gets [`CALM_PAUSE`].
 //! While no actor runs the monitor sleeps, and a thread that queues an actor wakes it.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering, fence};
@@ -25,6 +26,9 @@ use crate::runtime::erased::erased;
 
 const PAUSE_MIN: Duration = Duration::from_micros(50);
 const PAUSE_MAX: Duration = Duration::from_millis(1);
+/// The longest pause after this many checks in a row have found no work that waits.
+const CALM_PAUSE: Duration = Duration::from_millis(10);
+const CALM_CHECKS: u32 = 1_000;
 /// The most helper tasks that run actors in place of the dispatchers. More would find no free
 /// worker.
 const TASKS_MAX: usize = 64;
@@ -126,7 +130,7 @@ pub(super) fn start(scheduler: &Arc<Scheduler>, runtime: &Handle) {
 }
 
 fn run(monitored: &Weak<Scheduler>, runtime: &Handle) {
-    let (mut pause, mut quiet) = (PAUSE_MIN, 0);
+    let (mut pause, mut quiet, mut calm) = (PAUSE_MIN, 0, 0);
     let mut last = Observation::default();
     loop {
         let Some(scheduler) = monitored
@@ -135,19 +139,23 @@ fn run(monitored: &Weak<Scheduler>, runtime: &Handle) {
         else {
             return;
         };
+        calm = CALM_CHECKS.min(calm + 1);
+        let longer = (pause * 2).min(if calm < CALM_CHECKS {
+            PAUSE_MAX
+        } else {
+            CALM_PAUSE
+        });
         match scheduler.observe(&mut last) {
             Activity::Stalled => {
                 resolve_stall(&scheduler, runtime);
-                (pause, quiet) = (PAUSE_MIN, 0);
+                (pause, quiet, calm) = (PAUSE_MIN, 0, 0);
             }
             Activity::Deferring => {
                 resolve_stall(&scheduler, runtime);
-                (pause, quiet) = (PAUSE_MAX, 0);
+                (pause, quiet, calm) = (PAUSE_MAX, 0, 0);
             }
-            Activity::Moving => (pause, quiet) = ((pause * 2).min(PAUSE_MAX), 0),
-            Activity::Quiet => {
-                (pause, quiet) = ((pause * 2).min(PAUSE_MAX), QUIET_MAX.min(quiet + 1));
-            }
+            Activity::Moving => (pause, quiet) = (longer, 0),
+            Activity::Quiet => (pause, quiet) = (longer, QUIET_MAX.min(quiet + 1)),
         }
         if quiet < QUIET_MAX {
             drop(scheduler);
