@@ -1,17 +1,20 @@
-//! A save waits neither for a stalled follower, nor for a pause after a restart.
+//! A save waits neither for a stalled follower or region, nor for a pause after a restart.
 
 use quorate::testing::{Simulation, SimulationError, random_below};
 use quorate_protocol::mutations::Mutation;
+use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::{Instant, sleep};
 
+use crate::counters::Counters;
 use crate::one_node::one_node;
 use crate::planted::is_found;
 use crate::{Outcome, seed_count};
 
 static COUNTERS: Name<Counter> = Name::new("counters");
-/// The time by which a stalled follower may delay a save.
+const SAVES: u64 = 100;
+/// The time by which a stalled follower or region may delay a save.
 const DELAY_MAX: Duration = Duration::from_millis(15);
 /// A quarter of the lease term of a test cluster.
 const RENEW_INTERVAL: Duration = Duration::from_millis(500);
@@ -37,6 +40,31 @@ fn a_stalled_follower_hardly_delays_a_save() {
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_spare_follower_that_gets_no_records() {
     is_found(Mutation::ForgetsSpareFollower, stalls, "a save has waited");
+}
+
+#[test]
+fn a_third_region_gets_its_saves_in_batches_and_a_stalled_region_hardly_delays_a_save() {
+    let simulation = Simulation::new().seeds(seed_count(4));
+    simulation.replays(0).run(async || -> Outcome {
+        let counters = Counters::default();
+        let _recording = metrics::set_default_local_recorder(&counters);
+        let requests = || counters.sum_with("quorate_messages_total", "quorate-regions::Voter");
+        let regions = [("east", 1), ("west", 1), ("north", 1)];
+        let configure = |it: ConfigBuilder| it.set("singletons.counters.home", ["east"]);
+        let cluster = TestCluster::start_with(&regions, configure, program).await?;
+        cluster.settle().await?;
+        let caller = cluster.node("east", 0);
+        caller.keyed(COUNTERS).get("a").raise().await?;
+        let before = requests();
+        slowest_save(caller).await?;
+        // The own region needs no message, and the faster one of the others one for each save.
+        let sent = requests() - before;
+        assert!((SAVES..2 * SAVES).contains(&sent), "{sent}");
+        for node in cluster.nodes() {
+            stall(node, caller).await?;
+        }
+        Ok(())
+    });
 }
 
 #[test]
@@ -69,22 +97,28 @@ async fn stalls() -> Outcome {
     let leader = status.regions[0].voters.iter().find(|it| it.leads);
     let leader = leader.expect("a settled region has a leader").node.as_str();
     for follower in cluster.nodes().filter(|it| !it.name().ends_with(leader)) {
-        let usual = slowest_save(caller).await?;
-        follower.set_disk_delay(Duration::from_millis(200));
-        let stalled = slowest_save(caller).await?;
-        assert!(
-            stalled <= usual + DELAY_MAX,
-            "a save has waited for {stalled:?}, and usually for {usual:?}"
-        );
-        follower.set_disk_delay(Duration::ZERO);
-        sleep(Duration::from_secs(1)).await;
+        stall(follower, caller).await?;
     }
+    Ok(())
+}
+
+/// Compares the saves of `caller` with and without a slow disk in `node`.
+async fn stall(node: &TestNode, caller: &TestNode) -> Outcome {
+    let usual = slowest_save(caller).await?;
+    node.set_disk_delay(Duration::from_millis(200));
+    let stalled = slowest_save(caller).await?;
+    assert!(
+        stalled <= usual + DELAY_MAX,
+        "a save has waited for {stalled:?}, and usually for {usual:?}"
+    );
+    node.set_disk_delay(Duration::ZERO);
+    sleep(Duration::from_secs(1)).await;
     Ok(())
 }
 
 async fn slowest_save(node: &TestNode) -> Result<Duration, SimulationError> {
     let (counter, mut slowest) = (node.keyed(COUNTERS).get("a"), Duration::ZERO);
-    for _ in 0..20 {
+    for _ in 0..SAVES {
         let began = Instant::now();
         counter.raise().await?;
         slowest = slowest.max(began.elapsed());

@@ -14,6 +14,8 @@ use crate::lease::{Binding, Distance, OPS_MAX, Refusal, RegionSet, STATE_BYTES_M
 use crate::records::{OpAnswer, RecordAnswer, RecordOp, RecordReply, RecordRequest};
 use crate::rpc::RemoteRegions;
 
+use super::spare::{DELAY_MAX, SpareRegions};
+
 /// The most requests under way for each queue, plus an allowance for the distance to the region
 /// (`Distance::on_the_wire`). A lower limit makes larger batches, but longer waits.
 const REQUESTS_MAX: usize = 4;
@@ -32,6 +34,8 @@ pub(super) struct RegionLink {
     /// The newest configuration that any region has named.
     config: watch::Sender<Option<RegionSet>>,
     runtime: Handle,
+    /// `None` if the operations of this link never wait for further ones.
+    spare: Option<Arc<SpareRegions>>,
     /// The reads, then the writes.
     queues: [Mutex<Queue>; 2],
 }
@@ -60,6 +64,7 @@ impl RegionLink {
         remotes: Arc<RemoteRegions>,
         timeout: Duration,
         config: watch::Sender<Option<RegionSet>>,
+        spare: Option<Arc<SpareRegions>>,
     ) -> Self {
         Self {
             region,
@@ -67,6 +72,7 @@ impl RegionLink {
             timeout,
             config,
             runtime,
+            spare,
             queues: Default::default(),
         }
     }
@@ -116,7 +122,7 @@ impl RegionLink {
         if let Some(at) = not_before.filter(|at| *at > Instant::now()) {
             tokio::time::sleep_until(at).await;
         }
-        while let Some(mut batch) = self.next_batch(is_write) {
+        while let Some(mut batch) = self.gather(is_write).await {
             let now = Instant::now();
             for waiting in batch.extract_if(.., |it| it.deadline <= now) {
                 (waiting.on_answer)(None);
@@ -133,10 +139,35 @@ impl RegionLink {
                 };
                 if answer.is_some() {
                     self.queue(is_write).distance.answered(now.elapsed());
+                    if let Some(spare) = self.spare.as_ref().filter(|_| is_write) {
+                        spare.note_answer(&self.region, now.elapsed());
+                    }
                 }
                 self.pass_on(request, callers, answer);
             }
         }
+    }
+
+    /// Returns the [next batch](Self::next_batch), once it need not wait for further operations.
+    async fn gather(self: &Arc<Self>, is_write: bool) -> Option<Vec<Waiting>> {
+        while is_write && let Some(due) = self.end_of_gathering() {
+            tokio::time::sleep_until(due).await;
+        }
+        self.next_batch(is_write)
+    }
+
+    /// Returns the time until which the waiting saves stay in their queue, if the region is spare.
+    /// Saves that fill half a request do not wait, or the region would fall behind.
+    fn end_of_gathering(&self) -> Option<Instant> {
+        let due = {
+            let queue = self.queue(true);
+            let has_room = (1..OPS_MAX / 2).contains(&queue.waiting.len())
+                && queue.bytes < STATE_BYTES_MAX / 2;
+            queue.sent_at.filter(|_| has_room)? + DELAY_MAX
+        };
+        let regions = self.config.borrow().as_ref()?.regions.len();
+        (Instant::now() < due && self.spare.as_ref()?.is_spare(&self.region, regions))
+            .then_some(due)
     }
 
     /// Returns the operations of the next request. On `None` the sender must end, because it is no

@@ -20,6 +20,7 @@ use crate::rpc::RemoteRegions;
 
 use super::link::{RegionLink, adopt};
 use super::shard::QuorumShard;
+use super::spare::SpareRegions;
 
 /// Operations above this size have links and sessions of their own, so that they delay no others.
 const SMALL_BYTES_MAX: usize = 16 << 10;
@@ -46,6 +47,7 @@ struct Shared {
     remotes: [Arc<RemoteRegions>; 3],
     /// The links to each region that has ever voted.
     links: Mutex<BTreeMap<(RegionName, Traffic), Arc<RegionLink>>>,
+    spare: Arc<SpareRegions>,
     budget: RepairBudget,
     backlog: Mutex<BTreeMap<RegionName, u64>>,
 }
@@ -59,6 +61,7 @@ impl QuorumStore {
         remotes: [Arc<RemoteRegions>; 3],
     ) -> Self {
         Self(Arc::new(Shared {
+            spare: Arc::new(SpareRegions::new(own.clone())),
             own,
             timing,
             clock,
@@ -181,6 +184,7 @@ impl QuorumStore {
                 remotes,
                 term,
                 config,
+                (traffic == Traffic::Small).then(|| Arc::clone(&shared.spare)),
             ))
         });
         Arc::clone(link)
