@@ -5,26 +5,43 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use metrics::{Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
+use metrics::{
+    Counter, CounterFn, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit,
+};
 
 #[derive(Default)]
-pub(crate) struct Counters(Mutex<BTreeMap<Key, Arc<AtomicU64>>>);
+pub(crate) struct Counters(Mutex<BTreeMap<String, Arc<Tally>>>);
+
+/// One counter, over all its labels.
+#[derive(Default)]
+struct Tally {
+    sum: AtomicU64,
+    increments: AtomicU64,
+}
 
 impl Counters {
-    /// Returns the sum of a counter over all its labels.
     pub(crate) fn sum(&self, name: &str) -> u64 {
-        self.sum_where(|key| key.name() == name)
+        self.named(name).sum.load(Ordering::Relaxed)
     }
 
-    /// Returns the sum of a counter over those of its series that have a label with this value.
-    pub(crate) fn sum_with(&self, name: &str, value: &str) -> u64 {
-        self.sum_where(|key| key.name() == name && key.labels().any(|it| it.value() == value))
+    /// Returns how often a counter was raised, by whatever amounts.
+    pub(crate) fn increments(&self, name: &str) -> u64 {
+        self.named(name).increments.load(Ordering::Relaxed)
     }
 
-    fn sum_where(&self, is_wanted: impl Fn(&Key) -> bool) -> u64 {
-        let counters = self.0.lock().unwrap();
-        let wanted = counters.iter().filter(|(key, _)| is_wanted(key));
-        wanted.map(|(_, it)| it.load(Ordering::Relaxed)).sum()
+    fn named(&self, name: &str) -> Arc<Tally> {
+        Arc::clone(self.0.lock().unwrap().entry(name.to_owned()).or_default())
+    }
+}
+
+impl CounterFn for Tally {
+    fn increment(&self, value: u64) {
+        self.sum.increment(value);
+        self.increments.increment(1);
+    }
+
+    fn absolute(&self, value: u64) {
+        self.sum.absolute(value);
     }
 }
 
@@ -34,8 +51,7 @@ impl Recorder for Counters {
     fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
 
     fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
-        let mut counters = self.0.lock().unwrap();
-        Counter::from_arc(counters.entry(key.clone()).or_default().clone())
+        Counter::from_arc(self.named(key.name()))
     }
 
     fn register_gauge(&self, _: &Key, _: &Metadata<'_>) -> Gauge {

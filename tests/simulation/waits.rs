@@ -13,6 +13,7 @@ use crate::planted::is_found;
 use crate::{Outcome, seed_count};
 
 static COUNTERS: Name<Counter> = Name::new("counters");
+const STALL: Duration = Duration::from_millis(300);
 const SAVES: u64 = 100;
 /// The time by which a stalled follower or region may delay a save.
 const DELAY_MAX: Duration = Duration::from_millis(15);
@@ -48,18 +49,18 @@ fn a_third_region_gets_its_saves_in_batches_and_a_stalled_region_hardly_delays_a
     simulation.replays(0).run(async || -> Outcome {
         let counters = Counters::default();
         let _recording = metrics::set_default_local_recorder(&counters);
-        let requests = || counters.sum_with("quorate_messages_total", "quorate-regions::Voter");
+        let packets = || counters.increments("quorate_session_sent_bytes_total");
         let regions = [("east", 1), ("west", 1), ("north", 1)];
         let configure = |it: ConfigBuilder| it.set("singletons.counters.home", ["east"]);
         let cluster = TestCluster::start_with(&regions, configure, program).await?;
         cluster.settle().await?;
         let caller = cluster.node("east", 0);
         caller.keyed(COUNTERS).get("a").raise().await?;
-        let before = requests();
-        slowest_save(caller).await?;
-        // The own region needs no message, and the faster one of the others one for each save.
-        let sent = requests() - before;
-        assert!((SAVES..2 * SAVES).contains(&sent), "{sent}");
+        let before = packets();
+        latencies(caller).await?;
+        // A request and an answer for each save and each other region would be four packets.
+        let sent = packets() - before;
+        assert!((2 * SAVES..4 * SAVES).contains(&sent), "{sent}");
         for node in cluster.nodes() {
             stall(node, caller).await?;
         }
@@ -104,24 +105,28 @@ async fn stalls() -> Outcome {
 
 /// Compares the saves of `caller` with and without a slow disk in `node`.
 async fn stall(node: &TestNode, caller: &TestNode) -> Outcome {
-    let usual = slowest_save(caller).await?;
-    node.set_disk_delay(Duration::from_millis(200));
-    let stalled = slowest_save(caller).await?;
+    let usual = latencies(caller).await?;
+    node.set_disk_delay(STALL);
+    let stalled = latencies(caller).await?;
+    // One write of a simulated disk in a hundred takes up to 30 ms, which no spare copy hides now.
+    let [usual, mostly] = [&usual, &stalled].map(|it| it[it.len() * 9 / 10]);
     assert!(
-        stalled <= usual + DELAY_MAX,
-        "a save has waited for {stalled:?}, and usually for {usual:?}"
+        mostly <= usual + DELAY_MAX && stalled.last() < Some(&(STALL / 3)),
+        "a save has waited: {stalled:?}, and usually {usual:?}"
     );
     node.set_disk_delay(Duration::ZERO);
     sleep(Duration::from_secs(1)).await;
     Ok(())
 }
 
-async fn slowest_save(node: &TestNode) -> Result<Duration, SimulationError> {
-    let (counter, mut slowest) = (node.keyed(COUNTERS).get("a"), Duration::ZERO);
+/// Returns the sorted times of some saves.
+async fn latencies(node: &TestNode) -> Result<Vec<Duration>, SimulationError> {
+    let (counter, mut times) = (node.keyed(COUNTERS).get("a"), Vec::new());
     for _ in 0..SAVES {
         let began = Instant::now();
         counter.raise().await?;
-        slowest = slowest.max(began.elapsed());
+        times.push(began.elapsed());
     }
-    Ok(slowest)
+    times.sort();
+    Ok(times)
 }

@@ -84,7 +84,9 @@ fn finds_a_dropped_save_that_costs_the_lease() {
 fn finds_a_failed_read_that_is_final() {
     finds(
         ActorMutation::KeepsFailedRead,
-        "fails_read: true, save: None | fails_read: true, save: Large",
+        // None of these saves outlasts the error of its method.
+        "fails_read: true, save: None | fails_read: true, save: Dropped | \
+         fails_read: true, save: Refused | fails_read: true, save: Large",
     );
 }
 

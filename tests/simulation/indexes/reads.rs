@@ -89,8 +89,9 @@ fn the_rows_of_one_actor_with_the_same_key_all_count_and_share_a_page() {
     });
 }
 
-async fn three_nodes() -> Result<TestCluster, SimulationError> {
-    let cluster = TestCluster::start(&[("east", 3)], with_indexes).await?;
+/// Starts a cluster whose nodes all have shards and rows.
+async fn spread(regions: &[(&str, usize)]) -> Result<TestCluster, SimulationError> {
+    let cluster = TestCluster::start(regions, with_indexes).await?;
     cluster.settle().await?;
     tag_many(cluster.node("east", 0), 200).await?;
     sleep(10 * SECOND).await;
@@ -102,15 +103,21 @@ fn a_read_or_a_count_asks_each_node_once() {
     run(async || {
         let counters = Counters::default();
         let _recording = metrics::set_default_local_recorder(&counters);
-        let requests = || counters.sum_with("quorate_messages_total", "quorate-regions::Shard");
-        let cluster = three_nodes().await?;
-        let index = || cluster.node("east", 1).keyed(PHOTOS).index(TAGGED);
-        let before = requests();
-        assert_eq!(read(index().get(&3)).await.len(), 20);
-        assert_eq!(read(index().limit(150)).await.len(), 150);
-        assert_eq!(index().count().await, Ok(200));
-        sleep(SECOND).await;
-        assert_eq!(requests() - before, 3 * 3);
+        let sent = || counters.sum("quorate_session_sent_bytes_total");
+        // Each node reads its rows in its own process, so only the requests and answers are sent.
+        let cluster = spread(&[("east", 1), ("west", 1), ("north", 1)]).await?;
+        let index = || cluster.node("east", 0).keyed(PHOTOS).index(TAGGED);
+        let before = sent();
+        for _ in 0..50 {
+            assert_eq!(
+                read(index().range(3..).limit(1)).await,
+                [(3, "003".to_owned())]
+            );
+            assert_eq!(index().count().await, Ok(200));
+        }
+        // A request to each shard of the other nodes would take more than twice as much.
+        let bytes = (sent() - before) / 100;
+        assert!((1..2_000).contains(&bytes), "{bytes}");
         Ok(())
     });
 }
@@ -119,7 +126,7 @@ fn a_read_or_a_count_asks_each_node_once() {
 fn a_read_that_may_be_incomplete_waits_for_no_lost_node_and_any_other_has_all_rows() {
     for lose in [TestNode::cut, |it: &TestNode| it.freeze(60 * SECOND)] {
         run(async || {
-            let cluster = three_nodes().await?;
+            let cluster = spread(&[("east", 3)]).await?;
             let index = || cluster.node("east", 0).keyed(PHOTOS).index(TAGGED);
             let status = cluster.node("east", 0).cluster().status().await;
             let leads = |at: usize| {
