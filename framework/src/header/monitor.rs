@@ -56,6 +56,8 @@ pub(crate) struct Watcher {
     /// The [number](Header::number) of the actor that gets the `Down`, for a monitor on an actor of
     /// another node.
     pub(crate) recipient: Option<u64>,
+    /// Whether the monitor watches no actor, and only waits for the earlier frames of its session.
+    pub(crate) is_barrier: bool,
     tell: Box<dyn FnOnce(ExitReason) + Send>,
 }
 
@@ -73,6 +75,7 @@ impl Watcher {
             id,
             fires: Fires::AtLostState,
             recipient: None,
+            is_barrier: false,
             tell: Box::new(tell),
         }
     }

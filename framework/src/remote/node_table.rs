@@ -17,6 +17,7 @@ use super::by_key::KeyOpener;
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver::Handshaken;
 use super::driver::ended_sessions::EndedSessions;
+use super::driver::open_session::OpenSession;
 use super::driver::session_link::SessionLink;
 use super::protocol::NumberMap;
 use super::refs::Resolvers;
@@ -44,6 +45,7 @@ const BUSY_POLL_MAX: Duration = Duration::from_millis(10);
 /// removal, but only once it has at least this many entries.
 const EXPORTS_PRUNE_MIN: usize = 64;
 
+type Sessions = HashMap<NodeId, Vec<Weak<SessionLink>>>;
 type Found = Pin<Box<dyn Future<Output = Option<(Vec<SocketAddr>, ConnectOptions)>> + Send>>;
 
 /// Finds the addresses of nodes by their names, for refs that come in messages. See
@@ -72,8 +74,9 @@ impl fmt::Debug for NodeFinder {
 #[derive(Default)]
 pub(crate) struct NodeTable {
     exports: RwLock<Exports>,
-    /// The sessions of this system, whichever end has opened them.
-    sessions: Mutex<HashMap<NodeId, Weak<SessionLink>>>,
+    /// The sessions of this system, whichever end has opened them. Refs in messages use the first
+    /// open session of their node.
+    sessions: Mutex<Sessions>,
     /// Counts the running drivers of sessions: each of them holds a receiver of this channel.
     drivers: watch::Sender<()>,
     finder: OnceLock<NodeFinder>,
@@ -147,9 +150,18 @@ impl NodeTable {
     pub(super) fn add_session(&self, system: &System, session: &Arc<SessionLink>) {
         system.set_has_peers();
         let mut sessions = self.sessions.lock();
-        if open_session(&sessions, session.node()).is_none() && has_room(&mut sessions) {
-            sessions.insert(session.node().clone(), Arc::downgrade(session));
+        if sessions.contains_key(session.node()) || has_room(&mut sessions) {
+            insert(&mut sessions, session);
         }
+    }
+
+    /// Returns the further open sessions with the peer of `session`.
+    pub(super) fn sessions_beside(&self, session: &Arc<OpenSession>) -> Vec<Arc<SessionLink>> {
+        let sessions = self.sessions.lock();
+        let others = open_sessions(&sessions, session.peer());
+        others
+            .filter(|it| !Arc::ptr_eq(it.session(), session))
+            .collect()
     }
 
     /// Notes a session that the other end has opened. That end also closes it.
@@ -174,7 +186,7 @@ impl NodeTable {
     /// As [`link`](Self::link). `None` if there is no way to the node.
     pub(super) fn session_with(&self, system: &System, node: &NodeId) -> Option<Arc<SessionLink>> {
         let mut sessions = self.sessions.lock();
-        if let Some(session) = open_session(&sessions, node) {
+        if let Some(session) = open_sessions(&sessions, node).next() {
             return Some(session);
         }
         let finder = self.finder.get().filter(|_| has_room(&mut sessions));
@@ -190,7 +202,7 @@ impl NodeTable {
         let connection = connect(system.clone(), finder.clone(), node.clone());
         let session = driver::open(system, node.clone(), Heartbeat::default(), connection, ());
         let session = SessionLink::new(session);
-        sessions.insert(node.clone(), Arc::downgrade(&session));
+        insert(&mut sessions, &session);
         drop(sessions);
         system
             .runtime()
@@ -210,20 +222,28 @@ impl NodeTable {
 
 /// Removes sessions that have ended, when there are too many. Returns whether there is room for one
 /// more.
-fn has_room(sessions: &mut HashMap<NodeId, Weak<SessionLink>>) -> bool {
+fn has_room(sessions: &mut Sessions) -> bool {
     if sessions.len() >= SESSIONS_MAX {
-        let is_open = |session: &Weak<SessionLink>| session.upgrade().is_some_and(|it| it.is_up());
-        sessions.retain(|_, session| is_open(session));
+        sessions.retain(|_, of_node| of_node.iter().any(|it| open(it).is_some()));
     }
     sessions.len() < SESSIONS_MAX
 }
 
-fn open_session(
-    sessions: &HashMap<NodeId, Weak<SessionLink>>,
+fn insert(sessions: &mut Sessions, session: &Arc<SessionLink>) {
+    let of_node = sessions.entry(session.node().clone()).or_default();
+    of_node.retain(|it| open(it).is_some());
+    of_node.push(Arc::downgrade(session));
+}
+
+fn open_sessions<'a>(
+    sessions: &'a Sessions,
     node: &NodeId,
-) -> Option<Arc<SessionLink>> {
-    let session = sessions.get(node)?.upgrade()?;
-    session.is_up().then_some(session)
+) -> impl Iterator<Item = Arc<SessionLink>> + use<'a> {
+    sessions.get(node).into_iter().flatten().filter_map(open)
+}
+
+fn open(session: &Weak<SessionLink>) -> Option<Arc<SessionLink>> {
+    session.upgrade().filter(|it| it.is_up())
 }
 
 /// Connects to a node that a ref in a message leads to.

@@ -288,7 +288,8 @@ fn casts_survive_a_move_of_their_sender() {
 #[test]
 #[ignore = "slow: .ci/run scenarios"]
 fn a_down_does_not_overtake_a_cast_that_waits_for_its_permit() {
-    Simulation::new().run(a_worker_casts_and_stops);
+    // In some seeds, the cast and the `Down` travel in different sessions.
+    Simulation::new().seeds(8).run(a_worker_casts_and_stops);
 }
 
 #[cfg(feature = "slow")]

@@ -1,13 +1,20 @@
 //! [`BehindCasts`]: the `Down`s and the returned permits of a session, which must not overtake its
-//! casts that are parked in front of a full mailbox.
+//! casts that are parked in front of a full mailbox. A `Down` must not overtake the casts in other
+//! sessions with its node either.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
+use super::session_link::SessionLink;
+use crate::actor::request::node_link::NodeLink as _;
 use crate::header::HeaderRef;
 use crate::header::exit::ExitReason;
-use crate::header::monitor::Watcher;
+use crate::header::monitor::{MonitorId, Watcher};
 use crate::header::senders::Admitted;
 use crate::remote::protocol::flow::Backlogs;
+
+/// A number that no actor has.
+const NO_ACTOR: u64 = 0;
 
 /// The waiting events by the number of their actor, each with its place in that actor's backlog.
 #[derive(Default)]
@@ -58,4 +65,17 @@ impl BehindCasts {
             self.downs.insert(target, downs);
         }
     }
+}
+
+/// Returns a watcher that fires `watcher` once the casts that the peer has sent in `session` so far
+/// are delivered (W33). The peer answers a monitor on no actor at once, behind those casts.
+pub(super) fn behind_session(watcher: Watcher, session: Arc<SessionLink>) -> Watcher {
+    let recipient = watcher.recipient;
+    let mut delayed = Watcher::new(watcher.id(), move |reason| {
+        let mut barrier = Watcher::new(MonitorId::next(), move |_| watcher.fire(reason));
+        (barrier.recipient, barrier.is_barrier) = (recipient, true);
+        session.monitor(NO_ACTOR, barrier);
+    });
+    delayed.recipient = recipient;
+    delayed
 }

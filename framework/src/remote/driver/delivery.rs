@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
-use super::behind_casts::BehindCasts;
+use super::behind_casts::{BehindCasts, behind_session};
 use super::open_session::OpenSession;
 use super::schemas::{self, PeerSchemas};
 use crate::actor::request::guard::{GuardedPeer, UntrustedSender};
@@ -190,9 +190,13 @@ impl Delivery {
         }
     }
 
-    /// Fires a monitor, but only after the casts that are parked for the watching actor, because
-    /// the actor that has ended may have sent those casts.
-    pub(super) fn handle_down(&mut self, watcher: Watcher, reason: ExitReason) {
+    /// Fires a monitor, but only after the casts that are parked for the watching actor, or are on
+    /// their way in another session, because the actor that has ended may have sent those casts.
+    pub(super) fn handle_down(&mut self, mut watcher: Watcher, reason: ExitReason) {
+        if watcher.recipient.is_some() && !watcher.is_barrier {
+            let others = self.system.nodes().sessions_beside(&self.session);
+            watcher = others.into_iter().fold(watcher, behind_session);
+        }
         self.behind_casts.add_down(&self.backlogs, watcher, reason);
     }
 
