@@ -148,7 +148,9 @@ impl AdminNode {
             return Ok(Arc::clone(&last.status));
         }
         let status = Arc::new(self.ask(Event::Status).await?);
-        *last = Some(LastStatus {
+        // A node joins within milliseconds of its first answer, and must not seem cut off then.
+        let has_heard = status.regions.iter().any(|it| it.silent_for.is_some());
+        *last = has_heard.then(|| LastStatus {
             at: Instant::now(),
             status: Arc::clone(&status),
         });
