@@ -74,16 +74,23 @@ async fn each_of_three_voters_is_whole_again_without_an_operator_and_no_call_fai
     let damages = async {
         let dir = |node: usize| home.path().join(format!("n{node}"));
         until_well(&files[0]).await;
-        damage(&dir(0));
+        // A running node may purge or rewrite damaged pages before it reads them, so the damage
+        // goes on. It cannot reach the new files of the repair, because the old ones stay open.
+        let old = open(&dir(0));
+        until("the start of the repair", async || {
+            damage(&old);
+            dir(0).join("repaired").exists().then_some(())
+        })
+        .await;
         until_repaired(&dir(0), &files[0]).await;
 
         killed.kill().await;
-        damage(&dir(1));
+        damage(&open(&dir(1)));
         let killed = start(1);
         until_repaired(&dir(1), &files[0]).await;
 
         left.terminate().await;
-        damage(&dir(2));
+        damage(&open(&dir(2)));
         let left = start(2);
         until_repaired(&dir(2), &files[0]).await;
         is_over.set(true);
@@ -92,14 +99,18 @@ async fn each_of_three_voters_is_whole_again_without_an_operator_and_no_call_fai
     tokio::join!(calls, damages);
 }
 
-/// Changes one bit in each page of the data file but the first.
-fn damage(dir: &Path) {
-    let path = dir.join("quorate.redb");
-    let bytes = fs::read(&path).expect("the data file");
-    let file = File::options().write(true).open(path).expect("it opens");
-    for offset in (PAGE_BYTES + 8..bytes.len()).step_by(PAGE_BYTES) {
-        let written = file.write_all_at(&[bytes[offset] ^ 8], offset as u64);
-        written.expect("it is written");
+fn open(dir: &Path) -> [File; 2] {
+    let open = |name| File::options().write(true).open(dir.join(name));
+    ["quorate.redb", "raft.log"].map(|name| open(name).expect("it opens"))
+}
+
+/// Overwrites some bytes in each page of the files but the first.
+fn damage(files: &[File]) {
+    for file in files {
+        let length = file.metadata().expect("its length").len();
+        for offset in (PAGE_BYTES as u64 + 8..length).step_by(PAGE_BYTES) {
+            file.write_all_at(b"damage", offset).expect("it is written");
+        }
     }
 }
 
