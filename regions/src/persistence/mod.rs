@@ -56,8 +56,8 @@ pub(crate) use backend::ShardBackend;
 pub(crate) use convert::{ShapedBytes, record_of, stored};
 pub(crate) use expiry::RunningKey;
 pub(crate) use indexes::{
-    IndexFunction, IndexId, IndexRange, IndexedPage, KeyIndexes, key_start, push_value,
-    split_position, split_values,
+    IndexAnswer, IndexFunction, IndexId, IndexRange, IndexRead, IndexedPage, Interruption,
+    KeyIndexes, Merge, key_start, push_value, split_position, split_values,
 };
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
 pub(crate) use key_locks::KeyLocks;

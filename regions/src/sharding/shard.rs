@@ -28,13 +28,14 @@ use tokio::task::JoinSet;
 use crate::access::{AuditedAction, Right};
 use crate::format::{self, FormatVersion};
 use crate::hosting::{ShownEntries, TablePosition, Task, UnsentRequest};
-use crate::persistence::{IndexRange, MoveOrder, ShapedBytes, ShardRecords, is_sealed, stored};
+use crate::persistence::{
+    IndexRange, IndexRead, MoveOrder, ShapedBytes, ShardRecords, is_sealed, stored,
+};
 
 pub(crate) use self::answers::{KeyAddress, Opened, Refused};
 pub(super) use self::held::HeldActors;
 pub(crate) use self::held::{HeldShard, ShardFactory};
 use super::children::ChildEntry;
-use super::index::IndexRead;
 use super::key_action::KeyAction;
 use super::name::HostedName;
 use super::shown_record::ShownRecord;

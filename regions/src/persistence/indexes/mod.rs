@@ -4,7 +4,8 @@
 //! - `encoding`: the keys and records of these rows, and the writes that replace an actor's rows.
 //! - `update`: brings the rows of some keys up to date.
 //! - `fill`: does that for all keys, and knows which indexes are complete.
-//! - `pages`: reads a range of one index.
+//! - `pages`: reads a range of one index; `node_read` does so for all shards of a node.
+//! - `merge`: puts the pages of shards or nodes in order.
 //!
 //! # Terms
 //!
@@ -19,6 +20,8 @@
 
 mod encoding;
 mod fill;
+mod merge;
+mod node_read;
 mod pages;
 mod update;
 
@@ -32,6 +35,8 @@ use tokio::sync::{Notify, Semaphore, watch};
 
 pub(crate) use self::encoding::{IndexId, key_start, push_value, split_position, split_values};
 use self::fill::Fill;
+pub(crate) use self::merge::Merge;
+pub(crate) use self::node_read::{IndexAnswer, IndexRead, Interruption};
 pub(crate) use self::pages::{IndexRange, IndexedPage};
 pub(crate) use self::update::KeyIndexes;
 use super::{KeyLocks, ShardRecords, record_of, stored};

@@ -15,7 +15,7 @@ use quorate::{ActorRef, CallError};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
-use crate::sharding::index::{IndexAnswer, IndexError, IndexRead};
+use crate::persistence::{IndexAnswer, IndexRead, Interruption};
 use crate::sharding::shard::Shard;
 
 use super::error::ReadError;
@@ -26,6 +26,8 @@ use super::upgrade;
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 /// The pause before each request by which a read checks that a slow node still answers.
 const PROBE_PAUSE: Duration = Duration::from_millis(250);
+
+type IndexAnswers = Result<Vec<IndexAnswer>, Interruption<ReadError>>;
 
 /// The shards of one name whose holders a read has found to be lost.
 pub(super) struct LostShards {
@@ -73,7 +75,7 @@ impl NamedRecords {
     pub(in crate::sharding) fn read_index(
         &self,
         request: IndexRead,
-    ) -> BoxFuture<'_, Result<Vec<IndexAnswer>, IndexError>> {
+    ) -> BoxFuture<'_, IndexAnswers> {
         Box::pin(async move {
             let reads = self.by_node(&request).await.into_iter().map(|shards| {
                 self.read_from_node(IndexRead {
@@ -121,7 +123,7 @@ impl NamedRecords {
     }
 
     /// Asks the node of the first shard, and then the nodes of the shards that it does not hold.
-    async fn read_from_node(&self, mut request: IndexRead) -> Result<Vec<IndexAnswer>, IndexError> {
+    async fn read_from_node(&self, mut request: IndexRead) -> IndexAnswers {
         let holder = self.holder(request.shards[0]);
         let asking = async {
             match read(|timeout| holder.index_rows(request.clone()).timeout(timeout)).await {
@@ -133,13 +135,13 @@ impl NamedRecords {
         };
         let answer: Option<IndexAnswer> = tokio::select! {
             biased;
-            answer = asking => answer.map_err(IndexError::Unavailable)?,
+            answer = asking => answer.map_err(Interruption::Failed)?,
             () = until_silent(holder, &request), if !request.range.needs_complete => {
                 self.lost.note(&request.shards, true);
                 return Ok(Vec::new());
             }
         };
-        let answer = answer.ok_or(IndexError::Incomplete)?;
+        let answer = answer.ok_or(Interruption::Incomplete)?;
         self.lost.note(&answer.shards, false);
         request.shards.retain(|it| !answer.shards.contains(it));
         let mut answers = vec![answer];

@@ -1,14 +1,10 @@
 //! [`Index`]: rows that are derived from the saved states of keyed actors, for searches across the
 //! actors.
 //!
-//! - `query`: the read of a range, as users write it.
-//! - `node_read`: the part of a read that one node answers, for all shards that it holds.
-//! - `merge`: puts the pages of shards or nodes in order.
+//! `query` has the read of a range, as users write it.
 //!
 //! The holder of each shard keeps its rows, in `persistence/indexes`.
 
-mod merge;
-mod node_read;
 mod query;
 
 use std::collections::BTreeMap;
@@ -24,7 +20,6 @@ use quorate::host::{
 };
 use quorate::message::Storable;
 
-pub(in crate::sharding) use self::node_read::{IndexAnswer, IndexRead};
 pub use self::query::{IndexError, IndexQuery, IndexRow};
 use crate::persistence::{IndexFunction, IndexId, push_value};
 

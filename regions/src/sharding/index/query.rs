@@ -13,10 +13,9 @@ use quorate::message::Storable;
 use quorate::{Actor, System};
 
 use super::Index;
-use super::merge::Merge;
-use super::node_read::IndexRead;
 use crate::persistence::{
-    IndexId, IndexRange, IndexedPage, key_start, split_position, split_values,
+    IndexId, IndexRange, IndexRead, IndexedPage, Interruption, Merge, key_start, split_position,
+    split_values,
 };
 use crate::sharding::caller::{KeyedActors, NamedRecords, ReadError};
 
@@ -80,6 +79,15 @@ pub enum IndexError {
     /// A shard did not answer, for this reason.
     #[error("the index was not read: {0}")]
     Unavailable(ReadError),
+}
+
+impl IndexError {
+    fn of(interruption: Interruption<ReadError>) -> Self {
+        match interruption {
+            Interruption::Incomplete => Self::Incomplete,
+            Interruption::Failed(error) => Self::Unavailable(error),
+        }
+    }
 }
 
 impl<A: Actor> KeyedActors<A> {
@@ -279,7 +287,8 @@ impl UntypedQuery {
             if reads.is_empty() {
                 break;
             }
-            let answers: Vec<_> = try_join_all(reads).await?.into_iter().flatten().collect();
+            let answers = try_join_all(reads).await.map_err(IndexError::of)?;
+            let answers: Vec<_> = answers.into_iter().flatten().collect();
             count += answers.iter().map(|it| it.count).sum::<u64>();
             merge.handle_pages(answers.into_iter().map(|it| (it.shards, it.page)));
         }

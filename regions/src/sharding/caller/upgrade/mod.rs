@@ -12,8 +12,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::config::StoreName;
-use crate::persistence::{DatabaseId, IndexRange, check_distinct};
-use crate::sharding::index::{IndexAnswer, IndexRead};
+use crate::persistence::{DatabaseId, IndexAnswer, IndexRange, IndexRead, check_distinct};
 use crate::sharding::shard::Shard;
 use crate::sharding::upgrade::DatabaseComparison;
 

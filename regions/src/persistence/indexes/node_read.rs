@@ -5,8 +5,9 @@ use futures_util::future::try_join_all;
 use quorate::message;
 use serde::{Deserialize, Serialize};
 
+use super::encoding::split_values;
 use super::merge::Merge;
-use crate::persistence::{IndexRange, IndexedPage, split_values};
+use super::pages::{IndexRange, IndexedPage};
 use crate::records::PAGE_KEYS_MAX;
 
 /// The size at which an answer takes no further row.
@@ -39,7 +40,7 @@ pub(crate) struct IndexAnswer {
 }
 
 /// The reasons why a read ends early.
-enum Interruption<E> {
+pub(crate) enum Interruption<E> {
     Incomplete,
     Failed(E),
 }

@@ -1,11 +1,11 @@
 //! [`Merge`]: puts the pages of several shards in order, and decides which shards must be asked
 //! again (X6). A node merges the pages of its shards, and a reader those of the nodes. Pure code.
 
+use super::pages::{IndexRange, IndexedPage};
 use crate::mutations::Mutation;
-use crate::persistence::{IndexRange, IndexedPage};
 
 /// The rows of one read so far.
-pub(super) struct Merge {
+pub(crate) struct Merge {
     range: IndexRange,
     limit: usize,
     bytes_max: usize,
@@ -19,7 +19,7 @@ pub(super) struct Merge {
 
 impl Merge {
     /// Begins a read that ends after `limit` rows, or with the row that reaches `bytes_max`.
-    pub(super) fn new(range: IndexRange, shards: Vec<u8>, limit: usize, bytes_max: usize) -> Self {
+    pub(crate) fn new(range: IndexRange, shards: Vec<u8>, limit: usize, bytes_max: usize) -> Self {
         let is_empty = limit == 0 || range.from >= range.to;
         Self {
             range,
@@ -33,7 +33,7 @@ impl Merge {
 
     /// Returns the shards that may still have a row among the first ones, with the rest of their
     /// range. The read is complete if there are none.
-    pub(super) fn take_requests(&mut self) -> Vec<(Vec<u8>, IndexRange)> {
+    pub(crate) fn take_requests(&mut self) -> Vec<(Vec<u8>, IndexRange)> {
         let (range, end) = (&self.range, self.rows.last().filter(|_| self.is_full));
         let request = |(shards, last): (_, Option<String>)| match last {
             None => Some((shards, range.clone())),
@@ -45,7 +45,7 @@ impl Merge {
     }
 
     /// Adds pages, each with the shards that it covers.
-    pub(super) fn handle_pages(&mut self, pages: impl IntoIterator<Item = (Vec<u8>, IndexedPage)>) {
+    pub(crate) fn handle_pages(&mut self, pages: impl IntoIterator<Item = (Vec<u8>, IndexedPage)>) {
         for (shards, page) in pages {
             self.open.extend(page.last.map(|last| (shards, Some(last))));
             self.rows.extend(page.rows);
@@ -64,7 +64,7 @@ impl Merge {
         self.rows.truncate(last.map_or(usize::MAX, |it| it + 1));
     }
 
-    pub(super) fn into_page(self) -> IndexedPage {
+    pub(crate) fn into_page(self) -> IndexedPage {
         let last = self.rows.last().filter(|_| self.is_full);
         IndexedPage {
             last: last.map(|(position, _)| position.clone()),
