@@ -86,6 +86,10 @@ pub(crate) fn open_storage(path: &Path) -> io::Result<Box<dyn StorageBackend>> {
 }
 
 /// Returns a file as a storage whose writes a simulation can tear, damage or lose.
+#[cfg_attr(
+    not(feature = "test-util"),
+    expect(clippy::unnecessary_wraps, reason = "a simulated disk can fail")
+)]
 pub(crate) fn storage(file: File) -> io::Result<Box<dyn StorageBackend>> {
     #[cfg(feature = "test-util")]
     if let Some(disk) = SimulatedDisk::current() {
