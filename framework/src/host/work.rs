@@ -27,8 +27,8 @@ use crate::storage::{
     Courier, CourierActivity, CourierPause, SaveError, StateStore, StoredState, empty_outbox,
 };
 
-/// Returns the node to which a call would go, or `None` for this process. Waits without a limit
-/// until a redirected ref has a location.
+/// Returns the node to which a call would go, or `None` for this process or after a failed
+/// search. Waits without a limit until the search of a redirected ref has ended.
 pub async fn node_of<A: Actor>(actor: &ActorRef<A>) -> Option<NodeId> {
     let mut at = ActorRef::raw(actor).clone();
     if let To::Redirected(target) = &at.to {

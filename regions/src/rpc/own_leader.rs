@@ -1,4 +1,4 @@
-//! [`OwnLeader`]: passes the record requests of this node to its own replica, while that leads.
+//! [`OwnLeader`]: passes the record requests of this node to its replica, if that replica leads.
 //!
 //! The request needs no encoding, and no task on the replica's thread. The checks are those of
 //! [`Voter::records`](super::voter::Voter::records).

@@ -11,9 +11,9 @@ tokio::task_local! {
     static KEPT: RefCell<Vec<HandlerError>>;
 }
 
-/// Runs code, and also returns the errors with the status 429 or 503 that its calls with an
-/// idempotency key have got, and that each repetition would get too. Each error with such a status
-/// costs a second request, which asks the actor for the reply that it keeps.
+/// Runs `code`, and also returns the final errors with the status 429 or 503 among the replies to
+/// its `once` calls. An error is final if the actor keeps it for the idempotency key. To learn
+/// that, each call that gets such a status sends a second request.
 pub async fn with_kept_errors<F: Future>(code: F) -> (F::Output, Vec<HandlerError>) {
     let collecting = async { (code.await, KEPT.with(RefCell::take)) };
     KEPT.scope(RefCell::default(), collecting).await

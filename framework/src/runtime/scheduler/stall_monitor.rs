@@ -26,7 +26,7 @@ use crate::runtime::erased::erased;
 
 const PAUSE_MIN: Duration = Duration::from_micros(50);
 const PAUSE_MAX: Duration = Duration::from_millis(1);
-/// The longest pause after this many checks in a row have found no work that waits.
+/// The longest pause once `CALM_CHECKS` checks in a row have found no work that waits.
 const CALM_PAUSE: Duration = Duration::from_millis(10);
 const CALM_CHECKS: u32 = 1_000;
 /// The most helper tasks that run actors in place of the dispatchers. More would find no free

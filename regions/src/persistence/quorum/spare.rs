@@ -35,7 +35,8 @@ impl SpareRegions {
         self.answers.lock().insert(region.clone(), answer);
     }
 
-    /// Returns whether a majority of so many regions has just answered faster than `region`.
+    /// Returns whether a majority has just answered faster than `region`. `regions` is the number
+    /// of regions that vote.
     pub(super) fn is_spare(&self, region: &RegionName, regions: usize) -> bool {
         let answers = self.answers.lock();
         let Some((_, slow)) = answers.get(region).filter(|_| *region != self.own) else {

@@ -37,8 +37,8 @@ impl EntryOrdering {
         Self(sender)
     }
 
-    /// Begins the steps at the read of a range, so that a region without records gets no file for
-    /// them. `written` is the format that this leader writes.
+    /// Begins the ordering when a holder reads a range. An earlier start would give a region
+    /// without records a `records.redb`. `written` is the format that this leader writes.
     pub(in crate::replica) fn note_read(&self, request: &RecordRequest, written: FormatVersion) {
         let is_range = |op| matches!(op, &RecordOp::Read(_, Some(_), ShardRead::Range(_)));
         if crate::upgrade::is_complete(written) && request.ops.iter().any(is_range) {

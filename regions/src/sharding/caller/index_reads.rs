@@ -167,6 +167,7 @@ async fn until_silent(holder: &ActorRef<Shard>, request: &IndexRead) {
     }
 }
 
+/// Returns whether a holder answers a request for no rows in time.
 async fn answers(holder: ActorRef<Shard>, request: IndexRead) -> bool {
     let probe = IndexRead {
         limit: 0,
