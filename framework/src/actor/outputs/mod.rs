@@ -176,20 +176,23 @@ pub(crate) async fn earlier_writes() -> Result<(), SaveError> {
 #[inline]
 pub(crate) fn child<F: FnOnce() + Send + 'static>(stopper: impl FnOnce() -> F) {
     if !ActorMutation::UndoKeepsChild.is_planted() {
-        on_undo(stopper);
+        on_undo(|| {
+            let stop = stopper();
+            move |_| stop()
+        });
     }
 }
 
-/// Calls the function from `prepare` if the turn is undone, or its write fails.
+/// Calls the function from `prepare` with the error if the turn is undone, or its write fails.
 #[inline]
-pub(crate) fn on_undo<F: FnOnce() + Send + 'static>(prepare: impl FnOnce() -> F) {
+pub(crate) fn on_undo<F: FnOnce(CallError) + Send + 'static>(prepare: impl FnOnce() -> F) {
     if let Some(pipeline) = running() {
         hold_undo(&pipeline, Box::new(prepare()));
     }
 }
 
-fn hold_undo(pipeline: &Pipeline, undo: Box<dyn FnOnce() + Send>) {
-    let output = GatedOutput::Answer(Box::new(|saved| saved.unwrap_or_else(|_| undo())));
+fn hold_undo(pipeline: &Pipeline, undo: Box<dyn FnOnce(CallError) + Send>) {
+    let output = GatedOutput::Answer(Box::new(|saved| saved.unwrap_or_else(undo)));
     pipeline.withhold(output, HeldKind::Outcome);
 }
 

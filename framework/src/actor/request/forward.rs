@@ -30,7 +30,9 @@ impl<M: Method> Request<'_, M> {
     ///
     /// The call has the deadline of that caller. If it fails, the caller gets
     /// [`CallError::NoReply`](crate::CallError::NoReply), and the error is an event (target
-    /// `quorate::forward`). For the port of a cast, the message is cast.
+    /// `quorate::forward`). If its change can never be saved, the caller gets
+    /// [`SaveError::Incomplete`](crate::durable::SaveError::Incomplete) instead, because the turn
+    /// that has forwarded it stays. For the port of a cast, the message is cast.
     ///
     /// The actor that forwards does not wait, and the call keeps its order among that actor's other
     /// messages. The call enters the mailbox at once, even in a full mailbox, unless 16,384
@@ -78,6 +80,9 @@ impl<M: Method> Request<'_, M> {
             }
             return;
         };
+        if reply.is_of_earlier_turn() {
+            outputs::note_lasting_part();
+        }
         let to = self.to;
         let prepare = |permission| self.into_forwarded(reply, deadline, permission);
         outputs::forward::<M, _>(to, prepare, Sending::send);
@@ -115,6 +120,12 @@ impl<M: Method> Request<'_, M> {
                 Err(error) => {
                     call::note_failure(<M::Actor as Actor>::NAME, M::NAME, &error);
                     failed(<M::Actor as Actor>::NAME, M::NAME, &error);
+                    if let CallError::NotSaved(error) = error
+                        && error.is_final()
+                    {
+                        let error = CallError::NotSaved(error.after_lasting_part());
+                        reply.answer_failure(Failure::Lost(error));
+                    }
                 }
             }
         };

@@ -4,17 +4,20 @@
 //! when its actor ends, `NoReply` when the actor lives on. A reply to a caller that waits no more
 //! is dropped without a log entry (OTP: a late reply).
 
+mod unanswered;
+
 use std::fmt;
 use std::sync::Arc;
 
 use tokio::time::Instant;
 
+pub(crate) use self::unanswered::{TakingTurn, task_with_port, why_dropped};
 use crate::actor::outputs::{self, Pipeline, Release};
 use crate::actor::request::guard::GuardedPeer;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure};
 use crate::header::open_work::OpenWork;
-use crate::header::{HeaderRef, current, panics};
+use crate::header::{HeaderRef, current};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::{EncodeError, FrameBuf};
@@ -73,6 +76,7 @@ struct PortGate<T> {
     output: fn(PortExt<T>, T) -> Release,
     /// Whether the reply is an `Err` that the method has returned.
     is_returned_error: bool,
+    turn: Option<TakingTurn>,
 }
 
 enum Caller<T> {
@@ -320,7 +324,7 @@ impl<T> Drop for ReplyPort<T> {
     #[inline]
     fn drop(&mut self) {
         if self.is_call() {
-            self.answer_failure(Failure::Lost(why_dropped()));
+            self.fail_dropped();
         }
     }
 }
@@ -398,6 +402,7 @@ impl<T: Send + 'static> Port for ReplyPort<T> {
                 pipeline,
                 output: PortExt::into_output,
                 is_returned_error: false,
+                turn: None,
             })
         });
         ext.answerer = Some(OpenWork::of_port(answerer.0.clone()));
@@ -480,17 +485,5 @@ impl Drop for RemotePort {
 impl fmt::Debug for RemotePort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "RemotePort({:?})", self.0.as_ref().map(|(_, id)| id))
-    }
-}
-
-/// Returns the error for a port that is dropped without a reply: `Exited` if the actor is panicking
-/// or ending, and `NoReply` if its handler has simply dropped the port.
-pub(crate) fn why_dropped() -> CallError {
-    match panics::unwinding().or_else(current::ending) {
-        Some(reason) => {
-            current::mark_end();
-            CallError::Exited(reason)
-        }
-        None => CallError::NoReply,
     }
 }

@@ -62,6 +62,9 @@ impl<A: Actor> Loader<A> {
             };
             if let Ok(Start::Ready(actor)) = &mut started {
                 cx.any().settle_start(field_of(actor))?;
+                if let Some(refusal) = cx.durable().and_then(|it| it.staged().refusal.clone()) {
+                    return Err(not_saved(refusal));
+                }
                 cx.any().write_turn().await.map_err(not_saved)?;
             }
             if let Some(durable) = cx.durable() {
@@ -120,7 +123,7 @@ impl AnyContext<'_> {
     }
 
     /// Loads the field unless the `#[init]` has taken it, and makes its value the one to which an
-    /// undo returns.
+    /// undo returns. A refused change stays staged, so that it undoes the turn of a `#[create]`.
     pub(in crate::durable) fn settle_start(
         &mut self,
         field: Option<&mut dyn AnyField>,
@@ -147,15 +150,12 @@ impl AnyContext<'_> {
             durable.autosave().has_unsaved_start = is_unsaved;
             durable.remember(field);
         }
-        let staged = durable.staged();
+        let staged = &mut durable.autosave().staged;
         if staged.forgets {
             let why = "an `#[init]` cannot `forget`; do that in a method";
-            return Err(not_saved(SaveError::Refused(why.to_owned())));
+            staged.refuse(SaveError::Refused(why.to_owned()));
         }
-        staged
-            .refusal
-            .clone()
-            .map_or(Ok(()), |it| Err(not_saved(it)))
+        Ok(())
     }
 }
 

@@ -3,7 +3,7 @@
 //! The compiler chooses `__finish` by the method's reply type. The inherent method of a port for
 //! [`Events`] takes precedence over that of the trait [`PlainReply`].
 
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 
 use tokio::time::Instant;
 
@@ -13,7 +13,7 @@ use super::verdict::MethodResult;
 use super::{ActorEnd, DeliveryKind, TurnAnswer, TurnFacts};
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::error_text::{ErrorFormats, log_text};
-use crate::actor::request::reply::{Port, ReplyPort};
+use crate::actor::request::reply::{Port, ReplyPort, TakingTurn};
 use crate::actor::{Actor, outputs};
 use crate::durable::events::Events;
 use crate::durable::upgrade::warn_of_nested_error;
@@ -63,6 +63,7 @@ pub fn watch_port<A: Actor, T: Send + 'static>(
     find_error: ErrorFinder<T>,
 ) -> ReplyPort<T> {
     if let Some(answer) = cx.any().expect_answer(port.deadline()) {
+        port.enter_turn(answer.clone());
         port.watch(Box::new(move |reply| {
             note_answer(&answer, find_error(reply))
         }));
@@ -100,6 +101,12 @@ fn refusal_of_subscriber(cx: &AnyContext<'_>) -> Option<String> {
 impl AnyContext<'_> {
     fn expect_answer(&mut self, deadline: Option<Instant>) -> Option<Weak<PortAnswer>> {
         Some(self.turn()?.expect_answer(deadline))
+    }
+
+    /// Returns the running turn, if its method has taken a reply port.
+    pub(crate) fn turn_with_port(&mut self) -> Option<TakingTurn> {
+        let answer: Weak<PortAnswer> = Arc::downgrade(self.turn()?.port.as_ref()?);
+        Some(answer)
     }
 
     fn note_port(&mut self) {

@@ -100,7 +100,7 @@ impl Delayed {
         });
         if replaced.is_some() {
             let delayed = self.clone();
-            outputs::on_undo(|| move || _ = delayed.cancel());
+            outputs::on_undo(|| move |_| _ = delayed.cancel());
         }
     }
 }
