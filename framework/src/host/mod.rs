@@ -104,6 +104,7 @@ pub use crate::admission::{
 
 // The rights of peers.
 pub use self::work::{guard_of, read_from_caller, registered_name};
+pub use crate::actor::request::FailedCall;
 pub use crate::actor::request::guard::{AccessKind, ActorAccess, SessionGuard};
 
 // The rows of a store.
@@ -148,7 +149,7 @@ pub use self::calls::{
     ArchivedMethod, archive_value, call_by_name, methods_of, read_value, schema_of,
 };
 pub use crate::__private::HasMethods;
-pub use crate::durable::once::{EncodedCall, FailedCall, with_kept_errors};
+pub use crate::durable::once::{EncodedCall, with_kept_errors};
 pub use crate::message::body::{Body, EncodeError};
 #[cfg(feature = "from-json")]
 pub use crate::message::schema::JsonError;

@@ -257,8 +257,25 @@ impl CallEnd {
             }
             Self::Unprinted(why) => HttpProblem::internal(Handled::Yes, why),
             Self::RefusedArguments => HttpProblem::invalid_input(REFUSED_ARGUMENTS),
-            Self::Failed(FailedCall { error, .. }) => error.into(),
+            Self::Failed(failed) => failed.into(),
         })
+    }
+}
+
+impl From<FailedCall> for HttpProblem {
+    fn from(failed: FailedCall) -> Self {
+        let text = failed.error.to_string();
+        match failed.error {
+            error if failed.may_have_been_handled => error.into(),
+            // A start that has failed may always fail, so this invites no repetition.
+            CallError::Exited(ExitReason::Panic { .. } | ExitReason::Error(_)) => {
+                Self::internal(Handled::No, text).with_data()
+            }
+            CallError::Exited(_) => {
+                Self::private(503, "unavailable", Handled::No, text).with_data()
+            }
+            error => error.into(),
+        }
     }
 }
 

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use futures_util::StreamExt as _;
 use quorate::host::{
-    ArchivedMethod, Body, EncodedCall, HasMethods, JsonStyle, Schema, archive_value, schema_of,
+    ArchivedMethod, Body, EncodedCall, FailedCall, HasMethods, JsonStyle, Schema, archive_value,
+    schema_of,
 };
 use quorate::message::{Encodable, Message};
 use quorate::streams::{Events, Position};
@@ -149,7 +150,8 @@ impl<A: Actor + HasMethods, X: 'static> Routes<Name<A>, X> {
                 let route = &call.route;
                 let (actor, arguments) = (finder.find(&call)?, route.read(&call.input)?);
                 let Some(key) = &call.idempotency_key else {
-                    let reply = request::<M>(route, &actor, &arguments)?.await?;
+                    let request = request::<M>(route, &actor, &arguments)?;
+                    let reply = FailedCall::watch(request.into_future()).await?;
                     return route.reply(M::archive_reply(&reply));
                 };
                 // Validate the arguments here. If the actor refused them, its error would not tell
@@ -318,7 +320,7 @@ async fn ask<M: ArchivedMethod>(
 ) -> Result<M::Reply, HttpProblem> {
     let actor = finder.find(&call)?;
     let request = request::<M>(&call.route, &actor, &call.route.read(&call.input)?)?;
-    Ok(request.await?)
+    Ok(FailedCall::watch(request.into_future()).await?)
 }
 
 /// Makes a call with an idempotency key. An actor saves some errors as the final reply for the key,
@@ -333,7 +335,7 @@ async fn call_once<A: Actor>(
 ) -> RouteAnswer {
     let deadline = Instant::now().checked_add(call.timeout);
     let print = |reply: Body| route.operation.reply.print(&reply, route.style);
-    let first = print(call.once(actor, key).await?);
+    let first = print(FailedCall::watch(call.once(actor, key)).await?);
     let is_storage = matches!(first, CallEnd::Storage(_, StorageFault::Transient));
     let problem = match respond(first) {
         Ok(response) => return Ok(response),

@@ -3,11 +3,36 @@
 use std::cell::Cell;
 
 use super::{CallError, Refusal};
+use crate::header::current;
 use crate::header::exit::ExitReason;
+use crate::id::ActorId;
 
 tokio::task_local! {
-    /// Whether a call within [`with_refusal`] has waited in the mailbox of an actor that ended.
-    static WAS_REFUSED: Cell<bool>;
+    /// The caller within [`with_refusal`], and whether its call has found an actor that ended.
+    static WAS_REFUSED: (Option<ActorId>, Cell<bool>);
+}
+
+/// The error of a call, and whether its method may have run. The error alone does not always tell.
+#[derive(Debug)]
+pub struct FailedCall {
+    /// The error.
+    pub error: CallError,
+    /// False only if it is certain that the method has not run.
+    pub may_have_been_handled: bool,
+}
+
+impl FailedCall {
+    /// Awaits one call.
+    ///
+    /// # Errors
+    /// Those of the call.
+    pub async fn watch<T>(call: impl Future<Output = Result<T, CallError>>) -> Result<T, Self> {
+        let (result, was_refused) = with_refusal(call).await;
+        result.map_err(|error| Self {
+            may_have_been_handled: !was_refused && error.may_have_been_handled(),
+            error,
+        })
+    }
 }
 
 /// Why a request has no reply.
@@ -35,7 +60,8 @@ impl Failure {
             Self::Refused(refusal) => match refusal {
                 Refusal::Gone => CallError::Gone,
                 Refusal::Exited(reason) => {
-                    let _ = WAS_REFUSED.try_with(|it| it.set(true));
+                    // The calls of an actor that runs inline in the caller's task do not count.
+                    let _ = WAS_REFUSED.try_with(|it| it.1.set(it.0 == current::id()));
                     CallError::Exited(reason)
                 }
                 Refusal::Expired => CallError::Timeout,
@@ -84,6 +110,8 @@ impl Failure {
 /// Awaits one call. Also returns whether the called actor ended before the method began. A
 /// [`CallError`] does not distinguish that from an end during the method.
 pub(crate) async fn with_refusal<T>(call: impl Future<Output = T>) -> (T, bool) {
-    let watched = async { (call.await, WAS_REFUSED.with(Cell::get)) };
-    WAS_REFUSED.scope(Cell::new(false), watched).await
+    let watched = async { (call.await, WAS_REFUSED.with(|it| it.1.get())) };
+    WAS_REFUSED
+        .scope((current::id(), Cell::new(false)), watched)
+        .await
 }

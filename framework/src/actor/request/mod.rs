@@ -45,6 +45,7 @@ pub(crate) use self::cast::CastWhenRoom;
 pub use self::delayed::Delayed;
 pub(crate) use self::error::Refusal;
 pub use self::error::{CallError, CastError};
+pub use self::failure::FailedCall;
 pub(crate) use self::failure::{Failure, with_refusal};
 pub use self::handler_error::HandlerError;
 pub use self::method::{

@@ -260,7 +260,7 @@ pub(super) async fn repeat<A: Actor>(
             .map_err(CallError::NotSaved)?;
     }
     // `outdated` is the version of the last location at which the actor was not found. `doubt` is
-    // the last error after which the method may have run.
+    // the last failure after which the method may have run.
     let (mut outdated, mut doubt, mut pause) = (0, None, PAUSE_MIN);
     let (mut failed_starts, mut lost_nodes) = (0, 0);
     loop {
@@ -314,13 +314,11 @@ pub(super) async fn repeat<A: Actor>(
             // A retry after `Busy` takes from the retry budget, unless an earlier attempt may have
             // been handled: then the caller must learn the result.
             && (failure != BUSY || doubt.is_some() || target.is_some_and(|it| may_retry(it)));
-        let is_refused = matches!(failure, Failure::Refused(_));
-        let error = failure.into_error(A::NAME, method);
-        if !is_refused && error.may_have_been_handled() {
-            doubt = Some(error.clone());
+        if matches!(&failure, Failure::Lost(error) if error.may_have_been_handled()) {
+            doubt = Some(failure.clone());
         }
         if !goes_on {
-            return Err(doubt.unwrap_or(error));
+            return Err(doubt.unwrap_or(failure).into_error(A::NAME, method));
         }
         tokio::time::sleep(wait).await;
         pause = PAUSE_MAX.min(2 * pause);

@@ -21,7 +21,7 @@ use crate::actor::refs::redirect::Waiter;
 use crate::actor::request::node_link::{
     Endpoint, MessageHead, ReceivedReply, RemoteActor, SentCall, archived,
 };
-use crate::actor::request::{CallError, Failure, LONGEST, Refusal};
+use crate::actor::request::{CallError, FailedCall, Failure, LONGEST, Refusal};
 use crate::actor::system::System;
 use crate::admission::has_short_wait;
 use crate::lease::fencing::FencingToken;
@@ -43,15 +43,6 @@ pub struct EncodedCall {
     pub supplied: SuppliedArguments,
     /// The time for the whole call.
     pub timeout: Duration,
-}
-
-/// The error of a call, and whether its method may have run. The error alone does not always tell.
-#[derive(Debug)]
-pub struct FailedCall {
-    /// The error.
-    pub error: CallError,
-    /// False only if it is certain that the method has not run.
-    pub may_have_been_handled: bool,
 }
 
 /// A ref to an actor of any type.

@@ -32,7 +32,7 @@ pub(super) use self::delivery::serve;
 pub(crate) use self::delivery::{OnceDelivery, expect_attempts};
 pub(crate) use self::durable::DURABLE_ID;
 pub(crate) use self::encoded::AnyRef;
-pub use self::encoded::{EncodedCall, FailedCall};
+pub use self::encoded::EncodedCall;
 pub use self::kept_errors::with_kept_errors;
 use self::sending::AnyAttempt;
 pub(crate) use self::unnamed::courier_of;

@@ -12,6 +12,8 @@ use super::{Browser, problem};
 use crate::operator::ask;
 
 static DESKS: Name<Desk> = Name::new("desks");
+static SHELVES: Name<Shelf> = Name::new("shelves");
+static DRAWERS: Name<Drawer> = Name::new("drawers");
 static NOTES: Table<String, u8> = Table::new("notes");
 
 /// The actors of these keys are spread over the nodes.
@@ -38,6 +40,16 @@ pub enum Before {
     Checkpoint,
     OnceCall,
     EarlierCaller,
+    ForwardOfEarlierCaller,
+}
+
+/// The place to which a method hands its reply port.
+#[message]
+#[derive(Clone, Copy, Debug)]
+pub enum Helper {
+    Pipe,
+    Task,
+    OtherActor,
 }
 
 #[actor]
@@ -58,8 +70,43 @@ impl Desk {
             Before::Checkpoint => cx.save(&self.text).await.unwrap(),
             Before::OnceCall => other.add("x".to_owned()).once("k").await.unwrap(),
             Before::EarlierCaller => self.waiting.take().unwrap().send(()),
+            Before::ForwardOfEarlierCaller => other.rest().forward(self.waiting.take().unwrap()),
         }
-        let long = |bytes| "x".repeat(bytes);
+        self.make(mistake, cx);
+    }
+
+    pub fn hand_on(
+        &mut self,
+        helper: Helper,
+        mistake: Mistake,
+        reply: ReplyPort<()>,
+        cx: &mut Context<Self>,
+    ) {
+        match helper {
+            Helper::Pipe => (cx.pipe_reply(async {}, reply, |me, ()| me.rest())).unwrap(),
+            Helper::Task => cx.spawn(async { reply.send(()) }).unwrap(),
+            Helper::OtherActor => cx.keyed(DESKS).get("other").rest().forward(reply),
+        }
+        self.make(mistake, cx);
+    }
+
+    /// Saves a change, and leaves the rest to a turn that is refused.
+    pub fn begin(&mut self, helper: Helper, reply: ReplyPort<()>, cx: &mut Context<Self>) {
+        self.text.push('b');
+        let rest = async move { helper };
+        (cx.pipe_reply(rest, reply, |me, it| me.hand_on(it, Mistake::TableKey))).unwrap();
+    }
+
+    /// Forwards to a method whose turn is refused.
+    pub fn delegate(&mut self, reply: ReplyPort<()>, cx: &mut Context<Self>) {
+        let other = cx.keyed(DESKS).get("other");
+        other.err(Before::Nothing, Mistake::TableKey).forward(reply);
+    }
+
+    pub fn rest(&self) {}
+
+    fn make(&mut self, mistake: Mistake, cx: &mut Context<Self>) {
+        let (other, long) = (cx.keyed(DESKS).get("other"), |bytes| "x".repeat(bytes));
         match mistake {
             Mistake::ReminderName => {
                 (cx.remind(&long(257), |me| me.length(), Duration::ZERO)).stage();
@@ -126,8 +173,51 @@ impl Desk {
     }
 }
 
+/// An actor whose `#[init]` runs in the turn that creates it.
+#[actor]
+struct Shelf(#[autosaved] u64);
+
+#[actor]
+impl Shelf {
+    #[init]
+    fn new(cx: &mut Context<Self>) -> Self {
+        cx.put(NOTES, &"x".repeat(600), &1).stage();
+        Self(0)
+    }
+
+    #[create]
+    pub fn open(&mut self) {
+        self.0 += 1;
+    }
+
+    pub fn count(&self) -> u64 {
+        self.0
+    }
+}
+
+/// An actor that can never start.
+#[actor]
+struct Drawer(#[autosaved] u64);
+
+#[actor]
+impl Drawer {
+    #[init]
+    fn new(cx: &mut Context<Self>) -> Self {
+        cx.put(NOTES, &"x".repeat(600), &1).stage();
+        Self(0)
+    }
+
+    pub fn open(&mut self) {
+        self.0 += 1;
+    }
+}
+
 async fn start() -> TestCluster {
-    let program = |node: ClusterBuilder| node.keyed(DESKS, |_| Desk::spec());
+    let program = |node: ClusterBuilder| {
+        node.keyed(DESKS, |_| Desk::spec())
+            .keyed(SHELVES, |_| Shelf::spec())
+            .keyed(DRAWERS, |_| Drawer::spec())
+    };
     let cluster = TestCluster::start(&ONE_NODE_EACH, program).await.unwrap();
     cluster.settle().await.unwrap();
     cluster
@@ -139,8 +229,17 @@ fn browser(node: &TestNode, user: &'static str) -> Browser {
         .post(|it| it.spam)
         .post_once(|it| it.post)
         .post_once(|it| it.err)
+        .allow_missing_key()
+        .post_once(|it| it.hand_on)
+        .allow_missing_key()
+        .post_once(|it| it.delegate)
         .allow_missing_key();
-    let gateway = Gateway::new().routes(desk.post_once(|it| it.note).allow_missing_key());
+    let shelf = Routes::keyed(SHELVES, "/shelf", own_wallet).post_once(|it| it.open);
+    let drawer = Routes::keyed(DRAWERS, "/drawer", own_wallet).post_once(|it| it.open);
+    let gateway = Gateway::new()
+        .routes(desk.post_once(|it| it.note).allow_missing_key())
+        .routes(shelf.allow_missing_key())
+        .routes(drawer.allow_missing_key());
     let gateway = gateway.write_once("/refuse", |it: &User| it.name.clone(), refuse);
     let router = gateway.router(&node.cluster()).unwrap();
     Browser { router, user }
@@ -258,13 +357,68 @@ fn a_caller_is_never_told_that_nothing_has_happened_if_a_part_of_its_call_stays(
                     assert_eq!(answer, "500 not_saved yes", "{before:?} {mistake:?}");
                 }
             }
-            let refused = async {
-                let has_saved = async || (desk.length().await == Ok(7)).then_some(());
-                until("the turn of the earlier caller", has_saved).await;
-                desk.err(Before::EarlierCaller, Mistake::TableKey).await
-            };
-            let (earlier, _) = tokio::join!(async { desk.wait().await }, refused);
-            assert!(earlier.unwrap_err().may_have_been_handled());
+            for key in ["", "k"] {
+                let forwarded = problem(user.post("/desk/delegate", key, "").await);
+                assert_eq!(forwarded, "500 not_saved yes");
+            }
+            for (length, before) in [
+                (7, Before::EarlierCaller),
+                (8, Before::ForwardOfEarlierCaller),
+            ] {
+                let refused = async {
+                    let has_saved = async || (desk.length().await == Ok(length)).then_some(());
+                    until("the turn of the earlier caller", has_saved).await;
+                    desk.err(before, Mistake::TableKey).await
+                };
+                let (earlier, _) = tokio::join!(async { desk.wait().await }, refused);
+                assert!(earlier.unwrap_err().may_have_been_handled(), "{before:?}");
+            }
+            for helper in [Helper::Pipe, Helper::Task, Helper::OtherActor] {
+                let error = desk.begin(helper).await.unwrap_err();
+                assert!(error.may_have_been_handled(), "{helper:?}");
+            }
+        }
+    });
+}
+
+#[test]
+fn a_refused_turn_that_has_handed_its_port_on_is_not_handled() {
+    simulate(async || {
+        let cluster = start().await;
+        let node = cluster.node("west", 0);
+        for name in USERS {
+            let (user, desk) = (browser(node, name), node.keyed(DESKS).get(name));
+            for helper in [Helper::Pipe, Helper::Task, Helper::OtherActor] {
+                for mistake in [Mistake::TableKey, Mistake::ReminderCount] {
+                    let json = format!(r#"{{"helper":"{helper:?}","mistake":"{mistake:?}"}}"#);
+                    for key in ["", &json] {
+                        let answer = problem(user.post("/desk/hand_on", key, &json).await);
+                        assert_eq!(answer, "500 not_saved no", "{json} {key}");
+                    }
+                    let error = desk.hand_on(helper, mistake).await.unwrap_err();
+                    assert!(matches!(error, CallError::NotSaved(SaveError::Refused(_))));
+                }
+            }
+        }
+    });
+}
+
+#[test]
+fn a_refused_change_of_an_init_is_final_and_not_handled() {
+    simulate(async || {
+        let cluster = start().await;
+        let node = cluster.node("west", 0);
+        for name in USERS {
+            let user = browser(node, name);
+            for key in ["", "k"] {
+                let created = problem(user.post("/shelf/open", key, "").await);
+                assert_eq!(created, "500 not_saved no");
+                let started = problem(user.post("/drawer/open", key, "").await);
+                assert_eq!(started, "500 internal no");
+            }
+            let shelf = node.keyed(SHELVES).get(name);
+            assert!(!shelf.open().await.unwrap_err().may_have_been_handled());
+            assert_eq!(shelf.count().await, Err(CallError::NotFound));
         }
     });
 }

@@ -9,13 +9,13 @@ use tokio::time::Instant;
 use super::{Located, RedirectTarget, Redirector};
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::RawRef;
-use crate::actor::request::{CallError, Refusal};
+use crate::actor::request::Refusal;
 use crate::admission::{RetryBudget, SHORT_WAIT, has_short_wait};
 use crate::header::current;
 
 /// The wait of a call for its next location, and the version of that location.
 pub(crate) type Locating<A> =
-    Pin<Box<dyn Future<Output = Result<(Option<RawRef<A>>, u64), CallError>> + Send>>;
+    Pin<Box<dyn Future<Output = Result<(Option<RawRef<A>>, u64), Refusal>> + Send>>;
 
 /// The message that waits for a location.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,15 +45,6 @@ impl Waiter {
             Self::New(deadline) => Some(deadline),
             Self::Cast | Self::Begun => None,
         }
-    }
-}
-
-fn error_of(refusal: Refusal) -> CallError {
-    match refusal {
-        Refusal::Exited(reason) => CallError::Exited(reason),
-        Refusal::Denied(why) => CallError::Denied(why),
-        Refusal::KeyTooLong => CallError::KeyTooLong,
-        _ => CallError::Busy,
     }
 }
 
@@ -100,10 +91,9 @@ impl<A: Actor> RedirectTarget<A> {
             } else {
                 self.next_for_call(after, call).await
             };
-            match located.into_found() {
-                Ok((at, version)) => Ok((Some(at), version)),
-                Err(refusal) => Err(error_of(refusal)),
-            }
+            located
+                .into_found()
+                .map(|(at, version)| (Some(at), version))
         })
     }
 
@@ -168,8 +158,8 @@ impl<A: Actor> Redirector<A> {
         self.1
     }
 
-    /// Fails the waiting calls that admission may refuse with [`CallError::Busy`]. Other waiting
-    /// messages ask for the location again.
+    /// Fails the waiting calls that admission may refuse with [`Busy`](crate::CallError::Busy).
+    /// Other waiting messages ask for the location again.
     pub fn refuse_new_calls(&self) {
         (self.0.location).send_modify(|it| it.refusals = it.refusals.wrapping_add(1));
     }

@@ -185,7 +185,7 @@ impl<'a, A: Actor> CallRoute<'a, A> {
             }
             RouteState::Locating(ref mut next) => match next.as_mut().poll(cx) {
                 Poll::Pending => Need::Wait,
-                Poll::Ready(Err(error)) => Need::error(error),
+                Poll::Ready(Err(refusal)) => Need::Fail(Failure::Refused(refusal)),
                 Poll::Ready(Ok(location)) => {
                     (self.target, self.version) = location;
                     self.next(RouteState::Ready)
