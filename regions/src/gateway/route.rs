@@ -135,15 +135,16 @@ impl Route {
     }
 
     /// Returns the arguments of `set`. Their values may come from the parameters of the path, and a
-    /// request with other parameters is no repetition. So the actor compares those instead.
+    /// request with other parameters is no repetition. So the actor compares those instead. They
+    /// are sent without any `set` too, because the first request may have met a program with one.
     async fn uncompared(&self, request: &mut Request) -> SuppliedArguments {
         let indexes = self.operation.supplied_indexes();
-        if indexes.is_empty() || !self.format.may_skip_supplied() {
-            return SuppliedArguments::default();
-        }
         let parameters = request.extract_parts::<RawPathParams>().await;
         let values: Vec<_> = parameters.iter().flatten().map(|it| it.1).collect();
         let origin = values.join("\0");
+        if (indexes.is_empty() && origin.is_empty()) || !self.format.may_skip_supplied() {
+            return SuppliedArguments::default();
+        }
         SuppliedArguments { indexes, origin }
     }
 

@@ -81,7 +81,7 @@ pub(crate) struct Attempt {
     arguments: Vec<u8>,
 }
 
-/// An attempt with its supplied arguments. If it has none, only the attempt is sent.
+/// An attempt with its supplied arguments. If it has none and no origin, only the attempt is sent.
 #[quorate::message]
 #[derive(Clone)]
 pub(crate) struct SuppliedAttempt {
@@ -99,7 +99,7 @@ impl SuppliedAttempt {
 
     /// Returns the id and the content of the request.
     fn request(&self) -> (u64, &dyn AnyAttempt) {
-        if self.supplied.indexes.is_empty() {
+        if self.supplied.indexes.is_empty() && self.supplied.origin.is_empty() {
             (ID, &self.attempt)
         } else {
             (SUPPLIED_ID, self)

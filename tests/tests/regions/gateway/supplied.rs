@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use axum::extract::Path;
 use quorate::durable::MemoryStore;
 use quorate::host::SuppliedArguments;
-use quorate::{CallError, System};
+use quorate::{CallError, Name, System};
+use quorate_regions::ClusterBuilder;
 use quorate_regions::gateway::{Gateway, Routes, Target};
-use quorate_regions::testing::TestNode;
+use quorate_regions::testing::{TestCluster, TestNode};
 use serde_json::json;
 use tests::simulate;
 use tests::three_regions::ONE_NODE_EACH;
@@ -112,7 +113,7 @@ fn a_repetition_is_recognised_after_a_deploy_has_added_or_removed_a_supplied_arg
         let (system, store) = (System::new("shop"), MemoryStore::default());
         let visit = || SuppliedArguments {
             indexes: vec![1],
-            origin: String::new(),
+            origin: "tea".to_owned(),
         };
         let till = system.spawn(before::Till::spec().store(store.clone()));
         let till = till.await.unwrap();
@@ -126,7 +127,35 @@ fn a_repetition_is_recognised_after_a_deploy_has_added_or_removed_a_supplied_arg
         assert_eq!(pay(5, "new").await, Ok(110));
 
         let till = system.spawn(before::Till::spec().store(store));
-        assert_eq!(till.await.unwrap().pay(5).once("new").await, Ok(110));
+        let till = till.await.unwrap();
+        let pay = |origin: &str| {
+            let (indexes, origin) = (Vec::new(), origin.to_owned());
+            (till.pay(5).once("new")).supplied(SuppliedArguments { indexes, origin })
+        };
+        assert_eq!(pay("tea").await, Ok(110));
+        assert_eq!(pay("coal").await, Err(CallError::KeyReused));
+    });
+}
+
+#[test]
+fn a_route_without_a_set_recognises_a_request_that_had_one() {
+    static TILLS: Name<after::Till> = Name::new("tills");
+
+    simulate(async || {
+        let program = |node: ClusterBuilder| node.keyed(TILLS, |_| after::Till::spec());
+        let cluster = TestCluster::start(&[("east", 1)], program).await.unwrap();
+        cluster.settle().await.unwrap();
+        let pay = || Routes::keyed(TILLS, "/shops/{shop}", own_wallet).post_once(|it| it.pay);
+        for routes in [pay().set("visit", |_| Some(1u64)), pay()] {
+            let gateway = Gateway::new().routes(routes);
+            let router = gateway.router(&cluster.node("east", 0).cluster()).unwrap();
+            let ann = Browser {
+                router,
+                user: "ann",
+            };
+            let paid = ann.post("/shops/tea/pay", "k", r#"{"cents":5}"#).await;
+            assert_eq!(paid, (200, json!(105)));
+        }
     });
 }
 
