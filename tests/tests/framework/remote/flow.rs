@@ -11,7 +11,7 @@ use quorate::testing::wait_for;
 use tests::PATIENCE;
 use tokio::sync::Semaphore;
 
-use self::nodes::{Client, Desk, Link, NEIGHBOUR, Server, Work};
+use self::nodes::{Client, Desk, Link, NEIGHBOUR, Server, Work, open_session};
 
 const MIB: usize = 1 << 20;
 
@@ -239,23 +239,84 @@ async fn the_down_of_a_closed_session_does_not_overtake_its_casts() {
 
 /// Casts to a collector that monitors a worker, and expects the `Down` of `end` after these casts.
 async fn down_follows_casts(end: impl AsyncFnOnce(&Client, &ActorRef<Desk>)) {
-    const COLLECTOR: Name<Collector> = Name::new("collector");
-    let (server, work) = (Server::start().await, Work::new());
-    let shared = work.clone();
-    let spec = ChildSpec::new(move || Collector(shared.clone())).name(COLLECTOR);
-    server.system.spawn(spec).await.unwrap();
-    let client = server.client().await;
-    let worker = client.system.spawn(Work::new().spec()).await.unwrap();
-    let collector = client.peer.lookup(COLLECTOR).await.unwrap();
-    assert_eq!(
-        collector.watch(worker.clone()).timeout(PATIENCE).await,
-        Ok(0)
-    );
+    let watch = Watch::begin().await;
+    cast_notes(&watch.collector);
+    end(&watch.client, &watch.worker).await;
+    watch.expect_notes_and_down().await;
+}
 
+#[tokio::test]
+async fn a_down_waits_for_the_casts_in_a_second_session() {
+    let watch = Watch::begin().await;
+    let (link, address, _) = Link::to(&watch.server).await;
+    let second = open_session(&watch.client.system, address).await;
+    let collector = second.lookup(COLLECTOR).await.unwrap();
+    link.forth.hold(true);
+    (0..4).for_each(|number| collector.note(number).cast().unwrap());
+    watch.end_worker().await;
+    link.forth.hold(false);
+    watch.work.allow(5);
+    assert_eq!(watch.work.first_notes(5).await, [0, 1, 2, 3, 100]);
+}
+
+#[tokio::test]
+async fn a_down_is_not_lost_with_a_second_session_for_which_it_waits() {
+    let watch = Watch::begin().await;
+    let (link, address, forwarding) = Link::to(&watch.server).await;
+    let second = open_session(&watch.client.system, address).await;
+    second.lookup(COLLECTOR).await.unwrap();
+    link.forth.hold(true);
+    cast_notes(&watch.collector);
+    watch.end_worker().await;
+    forwarding.abort();
+    watch.expect_notes_and_down().await;
+}
+
+const COLLECTOR: Name<Collector> = Name::new("collector");
+
+/// A collector on a server, which monitors a worker on a client.
+struct Watch {
+    server: Server,
+    client: Client,
+    work: Work,
+    worker: ActorRef<Desk>,
+    collector: ActorRef<Collector>,
+}
+
+impl Watch {
+    async fn begin() -> Self {
+        let (server, work) = (Server::start().await, Work::new());
+        let shared = work.clone();
+        let spec = ChildSpec::new(move || Collector(shared.clone())).name(COLLECTOR);
+        server.system.spawn(spec).await.unwrap();
+        let client = server.client().await;
+        let worker = client.system.spawn(Work::new().spec()).await.unwrap();
+        let collector = client.peer.lookup(COLLECTOR).await.unwrap();
+        let watching = collector.watch(worker.clone()).timeout(PATIENCE);
+        assert_eq!(watching.await, Ok(0));
+        Self {
+            server,
+            client,
+            work,
+            worker,
+            collector,
+        }
+    }
+
+    /// Ends the worker, and waits until the server has read its `Down`.
+    async fn end_worker(&self) {
+        self.client.system.terminate(&self.worker).await;
+        self.client.round_trip().await;
+    }
+
+    async fn expect_notes_and_down(&self) {
+        self.work.allow(101);
+        self.work.expect(101).await;
+    }
+}
+
+fn cast_notes(collector: &ActorRef<Collector>) {
     (0..100).for_each(|number| collector.note(number).cast().unwrap());
-    end(&client, &worker).await;
-    work.allow(101);
-    work.expect(101).await;
 }
 
 /// Gets a permit for each cast that no [`Sleeper`] has handled.

@@ -13,6 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{Semaphore, watch};
+use tokio::task::JoinHandle;
 
 use crate::wire::hostile::raw_peer::RawPeer;
 
@@ -58,10 +59,15 @@ impl Work {
 
     /// Waits until the desk has taken the notes from 0 to below `count`, in their order.
     pub(crate) async fn expect(&self, count: u32) {
+        let notes = self.first_notes(count).await;
+        assert!(notes.iter().copied().eq(0..count), "{} notes", notes.len());
+    }
+
+    /// Returns the notes once there are at least `count`.
+    pub(crate) async fn first_notes(&self, count: u32) -> Vec<u32> {
         let mut notes = self.notes.subscribe();
         let notes = wait_for(notes.wait_for(|it| it.len() >= count as usize)).await;
-        let notes = notes.expect("the test has a sender");
-        assert!(notes.iter().copied().eq(0..count), "{} notes", notes.len());
+        notes.expect("the test has a sender").clone()
     }
 
     pub(crate) fn notes(&self) -> Vec<u32> {
@@ -133,8 +139,7 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) async fn connect(address: SocketAddr) -> Self {
         let system = System::new("client");
-        let options = ConnectOptions::new("shop", "app").heartbeat(PATIENT);
-        let peer = system.connect(address, options).await.expect("they fit");
+        let peer = open_session(&system, address).await;
         Self {
             desk: peer.lookup(DESK).await.expect("it runs"),
             neighbour: peer.lookup(NEIGHBOUR).await.expect("it runs"),
@@ -161,6 +166,11 @@ impl Client {
         }
         panic!("no cast was refused as `Full`")
     }
+}
+
+pub(crate) async fn open_session(system: &System, address: SocketAddr) -> Peer {
+    let options = ConnectOptions::new("shop", "app").heartbeat(PATIENT);
+    system.connect(address, options).await.expect("they fit")
 }
 
 /// One direction of a [`Link`].
@@ -201,12 +211,18 @@ pub(crate) struct Link {
 impl Link {
     /// Connects a client through a link.
     pub(crate) async fn open(server: &Server) -> (Arc<Self>, Client) {
+        let (link, address, _) = Self::to(server).await;
+        (link, Client::connect(address).await)
+    }
+
+    /// Returns a link with its address, and with the task whose end cuts it.
+    pub(crate) async fn to(server: &Server) -> (Arc<Self>, SocketAddr, JoinHandle<()>) {
         let listener = TcpListener::bind(LOOPBACK).await.expect("loopback");
         let address = listener.local_addr().expect("it is bound");
         let mut far = RawPeer::connect(server.listener.local_addr()).await;
         let link = Arc::new(Self::default());
         let shared = Arc::clone(&link);
-        tokio::spawn(async move {
+        let task = tokio::spawn(async move {
             let mut near = RawPeer::new(listener.accept().await.expect("a client").0);
             pass_hello(&mut near, &mut far).await;
             pass_hello(&mut far, &mut near).await;
@@ -219,7 +235,7 @@ impl Link {
                 shared.back.forward(far.0, near.1)
             );
         });
-        (link, Client::connect(address).await)
+        (link, address, task)
     }
 }
 
