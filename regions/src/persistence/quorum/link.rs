@@ -140,7 +140,7 @@ impl RegionLink {
                 if answer.is_some() {
                     self.queue(is_write).distance.answered(now.elapsed());
                     if let Some(spare) = self.spare.as_ref().filter(|_| is_write) {
-                        spare.note_answer(&self.region, now.elapsed());
+                        spare.note_answer(&self.region, now, Instant::now());
                     }
                 }
                 self.pass_on(request, callers, answer);
@@ -166,8 +166,8 @@ impl RegionLink {
             queue.sent_at.filter(|_| has_room)? + DELAY_MAX
         };
         let regions = self.config.borrow().as_ref()?.regions.len();
-        (Instant::now() < due && self.spare.as_ref()?.is_spare(&self.region, regions))
-            .then_some(due)
+        let now = Instant::now();
+        (now < due && self.spare.as_ref()?.is_spare(&self.region, regions, now)).then_some(due)
     }
 
     /// Returns the operations of the next request. On `None` the sender must end, because it is no

@@ -30,20 +30,20 @@ impl SpareRegions {
         Self { own, answers }
     }
 
-    pub(super) fn note_answer(&self, region: &RegionName, took: Duration) {
-        let answer = (Instant::now(), took);
+    pub(super) fn note_answer(&self, region: &RegionName, sent: Instant, now: Instant) {
+        let answer = (now, now - sent);
         self.answers.lock().insert(region.clone(), answer);
     }
 
     /// Returns whether a majority has just answered faster than `region`. `regions` is the number
     /// of regions that vote.
-    pub(super) fn is_spare(&self, region: &RegionName, regions: usize) -> bool {
+    pub(super) fn is_spare(&self, region: &RegionName, regions: usize, now: Instant) -> bool {
         let answers = self.answers.lock();
         let Some((_, slow)) = answers.get(region).filter(|_| *region != self.own) else {
             return false;
         };
         let faster = answers.iter().filter(|(name, (at, took))| {
-            at.elapsed() < DELAY_MAX && (**name == self.own || (took, *name) < (slow, region))
+            now - *at < DELAY_MAX && (**name == self.own || (took, *name) < (slow, region))
         });
         faster.count() >= majority(regions)
     }
