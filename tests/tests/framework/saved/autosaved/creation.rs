@@ -97,7 +97,10 @@ async fn a_start_ends_before_the_creating_method_and_only_a_created_actor_stops(
 #[tokio::test(start_paused = true)]
 async fn a_checkpoint_in_the_init_cannot_create_the_actor() {
     let (_system, club, store, _) = club(true).await;
-    let error = club.found(false).await.unwrap_err().to_string();
+    assert_eq!(club.found(false).await, Ok(Err(())));
+    let error = club.found(true).await.unwrap_err();
+    assert!(!error.may_have_been_handled());
+    let error = error.to_string();
     assert!(
         error.contains("remove `cx.save` from the `#[init]`"),
         "{error}"
