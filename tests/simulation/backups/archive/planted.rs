@@ -22,7 +22,7 @@ fn finds_sessions_without_ticks() {
     is_found(
         Mutation::CarriesNoTicks,
         far_ahead,
-        "a wrong sum | more cash | after its moment",
+        "a wrong sum | more cash | after its moment | did not exist then",
     );
 }
 
