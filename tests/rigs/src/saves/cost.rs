@@ -13,27 +13,30 @@ use crate::figures::{Grouped, figure, time, whole};
 
 pub(super) const KEYS: u64 = 20_000;
 pub(super) const VALUE_BYTES: usize = 500;
-pub(super) const MANY_CALLERS: Load = Load {
-    callers: 64,
-    calls: 5 * KEYS,
+pub(super) const MANY_CALLERS: Load = Load::new(64, 5 * KEYS);
+pub(super) const ALL_LOADS: Workload = Workload {
+    keys: KEYS,
+    value_bytes: VALUE_BYTES,
+    loads: &[
+        Load::new(1_000, 5 * KEYS),
+        MANY_CALLERS,
+        Load::new(8, 2 * KEYS),
+        Load::new(1, KEYS),
+    ],
 };
-/// The loads with the most callers come first. They give a log the size that it keeps.
-pub(super) const ALL_LOADS: &[Load] = &[
-    Load {
-        callers: 1_000,
-        calls: 5 * KEYS,
-    },
-    MANY_CALLERS,
-    Load {
-        callers: 8,
-        calls: 2 * KEYS,
-    },
-    Load {
-        callers: 1,
-        calls: KEYS,
-    },
-];
-pub(super) const HEAVY_LOADS: &[Load] = ALL_LOADS.split_at(2).0;
+pub(super) const HEAVY_LOADS: Workload = Workload {
+    loads: ALL_LOADS.loads.split_at(2).0,
+    ..ALL_LOADS
+};
+
+/// The saves of several measurements.
+#[derive(Clone, Copy)]
+pub(super) struct Workload {
+    pub(super) keys: u64,
+    pub(super) value_bytes: usize,
+    /// The loads with the most callers come first. They give a log the size that it keeps.
+    pub(super) loads: &'static [Load],
+}
 
 /// One measurement.
 #[derive(Clone, Copy)]
@@ -54,15 +57,19 @@ impl Costs {
     pub(super) async fn measure<F>(
         name: &str,
         servers: &Servers,
-        loads: &[Load],
+        Workload {
+            keys,
+            value_bytes,
+            loads,
+        }: Workload,
         save: impl Fn(u64, Vec<u8>) -> F + Clone + Send + 'static,
     ) -> Outcome<Self>
     where
         F: Future<Output = Outcome> + Send,
     {
-        let save = move |number| save(number % KEYS, value(number));
-        call_all(KEYS, 1_000, save.clone()).await?;
-        let (name, mut micros, mut first) = (name.to_owned(), BTreeMap::new(), KEYS);
+        let save = move |number| save(number % keys, random_bytes(number, value_bytes));
+        call_all(keys, 1_000, save.clone()).await?;
+        let (name, mut micros, mut first) = (name.to_owned(), BTreeMap::new(), keys);
         for load in loads {
             // Each save has a new number, because an actor does not write an equal state again.
             let save = save.clone();
@@ -83,6 +90,10 @@ impl Costs {
 }
 
 impl Load {
+    pub(super) const fn new(callers: u64, calls: u64) -> Self {
+        Self { callers, calls }
+    }
+
     /// Makes a call for each number below `calls`, and returns the time of each. The first error
     /// ends all calls.
     pub(super) async fn run<F>(
@@ -165,11 +176,15 @@ where
     Load { callers, calls }.run(call).await.map(drop)
 }
 
+pub(super) fn value(seed: u64) -> Vec<u8> {
+    random_bytes(seed, VALUE_BYTES)
+}
+
 /// Returns bytes that no store can compress.
-pub(super) fn value(mut seed: u64) -> Vec<u8> {
+fn random_bytes(mut seed: u64, count: usize) -> Vec<u8> {
     let next = |_| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (seed >> 56) as u8
     };
-    (0..VALUE_BYTES).map(next).collect()
+    (0..count).map(next).collect()
 }

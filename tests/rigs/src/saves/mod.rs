@@ -34,7 +34,7 @@ use std::process::ExitCode;
 use quorate_regions::cli;
 
 use self::cluster::{Layout, RunningCluster};
-use self::cost::{ALL_LOADS, Costs, HEAVY_LOADS, Load};
+use self::cost::{ALL_LOADS, Costs, HEAVY_LOADS, Load, Workload};
 use crate::Outcome;
 use crate::testbed::process::on_this_thread;
 use crate::testbed::stdio::log_to_stderr;
@@ -42,6 +42,7 @@ use crate::testbed::stdio::log_to_stderr;
 const USAGE: &str = "usage: saves MODE
   layout 1|1+1+1|3         one node, three regions of one node, or one region of three voters
   etcd PROGRAM             one node and three voters, beside as many members of etcd
+  shapes PROGRAM           larger values, and three regions, beside etcd
   reads DATABASE_URL       reads of an index and a table, beside an empty database of this machine
   rest                     the start of a sole node, and its writes at rest
   nodes                    three voters alone, and with six further nodes of each kind
@@ -93,7 +94,8 @@ async fn drive(arguments: &[&str]) -> Outcome {
         ["layout", "1"] => costs(dir, Layout::ONE_NODE, ALL_LOADS).await.map(drop),
         ["layout", "1+1+1"] => costs(dir, Layout::THREE_REGIONS, ALL_LOADS).await.map(drop),
         ["layout", "3"] => costs(dir, Layout::THREE_VOTERS, ALL_LOADS).await.map(drop),
-        ["etcd", program] => beside_etcd(dir, program).await,
+        ["etcd", program] => usual_saves(dir, program).await,
+        ["shapes", program] => other_shapes(dir, program).await,
         ["reads", url] => reads::run(dir, url).await,
         ["rest"] => rest::run(dir).await,
         ["nodes"] => with_further_nodes(dir).await,
@@ -123,20 +125,59 @@ async fn drive(arguments: &[&str]) -> Outcome {
     outcome
 }
 
-async fn costs(dir: &Path, layout: Layout<'_>, loads: &[Load]) -> Outcome<Costs> {
+async fn costs(dir: &Path, layout: Layout<'_>, saves: Workload) -> Outcome<Costs> {
     let mut cluster = RunningCluster::start(dir, layout).await?;
-    let costs = Costs::measure(layout.name, &cluster.servers(), loads, cluster.saver()).await?;
+    let costs = Costs::measure(layout.name, &cluster.servers(), saves, cluster.saver()).await?;
     cluster.stop().await.map(|()| costs)
 }
 
-async fn beside_etcd(dir: &Path, program: &str) -> Outcome {
-    for (layout, name) in [
-        (Layout::ONE_NODE, "1 member of etcd"),
-        (Layout::THREE_VOTERS, "etcd"),
+async fn usual_saves(dir: &Path, etcd: &str) -> Outcome {
+    beside_etcd(dir, etcd, (Layout::ONE_NODE, "1 member of etcd"), ALL_LOADS).await?;
+    beside_etcd(dir, etcd, (Layout::THREE_VOTERS, "etcd"), ALL_LOADS).await
+}
+
+async fn other_shapes(dir: &Path, etcd: &str) -> Outcome {
+    const LARGE: Workload = Workload {
+        keys: 2_000,
+        value_bytes: 10_000,
+        loads: &[Load::new(64, 10_000), Load::new(1, 4_000)],
+    };
+    const HUGE: Workload = Workload {
+        keys: 100,
+        value_bytes: 500_000,
+        loads: &[Load::new(64, 600), Load::new(1, 400)],
+    };
+    const SMALL: Workload = Workload {
+        loads: &[Load::new(64, 40_000), Load::new(1, 4_000)],
+        ..ALL_LOADS
+    };
+    for (name, layout, peer, saves) in [
+        ("10 kB", Layout::ONE_NODE, "etcd with 10 kB", LARGE),
+        ("500 kB", Layout::ONE_NODE, "etcd with 500 kB", HUGE),
+        (
+            "3 regions",
+            Layout::THREE_REGIONS,
+            "3 members of etcd",
+            SMALL,
+        ),
     ] {
-        let own = costs(dir, layout, ALL_LOADS).await?;
-        own.print_ratio(&peers::etcd(dir, program, name, layout.voters).await?);
+        beside_etcd(dir, etcd, (Layout { name, ..layout }, peer), saves).await?;
     }
+    Ok(())
+}
+
+/// Measures a layout, and then etcd with a member for each voter, under the name `peer`.
+async fn beside_etcd(
+    dir: &Path,
+    etcd: &str,
+    (layout, peer): (Layout<'_>, &str),
+    saves: Workload,
+) -> Outcome {
+    let (own, members) = (
+        costs(dir, layout, saves).await?,
+        layout.regions * layout.voters,
+    );
+    own.print_ratio(&peers::etcd(dir, etcd, peer, members, saves).await?);
     Ok(())
 }
 

@@ -12,14 +12,21 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use super::cluster::PATIENCE;
-use super::cost::{ALL_LOADS, Costs, KEYS, Load, MANY_CALLERS, VALUE_BYTES};
+use super::cost::{Costs, KEYS, Load, MANY_CALLERS, VALUE_BYTES, Workload};
 use super::usage::Servers;
 use crate::Outcome;
 use crate::testbed::Testbed;
 use crate::testbed::ports::Ports;
 
 /// Measures so many members. All callers share one connection to the leader.
-pub(super) async fn etcd(dir: &Path, program: &str, name: &str, count: usize) -> Outcome<Costs> {
+pub(super) async fn etcd(
+    dir: &Path,
+    program: &str,
+    name: &str,
+    count: usize,
+    saves: Workload,
+) -> Outcome<Costs> {
+    let folder = tempfile::tempdir_in(dir)?;
     let (mut ports, mut testbed) = (Ports::new(), Testbed::with_rig((), PATIENCE));
     let members: Vec<_> = (0..count)
         .map(|_| Ok((ports.take()?, ports.take()?)))
@@ -30,7 +37,7 @@ pub(super) async fn etcd(dir: &Path, program: &str, name: &str, count: usize) ->
         .map(|(at, it)| format!("m{at}=http://{}", it.0));
     let peers = peers.collect::<Vec<_>>().join(",");
     for (at, (peer, client)) in members.iter().enumerate() {
-        let (data, mut command) = (dir.join(format!("m{at}-of-{count}")), Command::new(program));
+        let (data, mut command) = (folder.path().join(format!("m{at}")), Command::new(program));
         command.args([
             format!("--name=m{at}"),
             format!("--initial-cluster={peers}"),
@@ -41,7 +48,7 @@ pub(super) async fn etcd(dir: &Path, program: &str, name: &str, count: usize) ->
             format!("--advertise-client-urls=http://{client}"),
             "--log-level=error".to_owned(),
         ]);
-        testbed.spawn(at, &mut command, Some(data.with_extension("log")))?;
+        testbed.spawn(at, &mut command, Some(dir.join(format!("{name} {at}.log"))))?;
     }
     let (began, mut clients) = (Instant::now(), members.iter().map(|it| it.1).cycle());
     let leader = loop {
@@ -60,7 +67,7 @@ pub(super) async fn etcd(dir: &Path, program: &str, name: &str, count: usize) ->
     tokio::spawn(connection);
     let pids = (0..count).filter_map(|it| Some(testbed.process(it)?.node().as_raw_pid()));
     let save = move |key, value| put(client.clone(), key, value);
-    let costs = Costs::measure(name, &Servers::Processes(pids.collect()), ALL_LOADS, save).await?;
+    let costs = Costs::measure(name, &Servers::Processes(pids.collect()), saves, save).await?;
     testbed.kill_all().await.map(|()| costs)
 }
 
@@ -76,17 +83,8 @@ async fn put(client: SendRequest<Bytes>, key: u64, value: Vec<u8>) -> Outcome {
         .header("content-type", "application/grpc")
         .header("te", "trailers");
     let (answer, mut body) = client.ready().await?.send_request(head.body(())?, false)?;
-    // A `PutRequest` of protobuf has the key and the value, each behind its tag and its length.
     let key = format!("cart-{key}");
-    let length = [0x80 | value.len() as u8, (value.len() >> 7) as u8];
-    let request = [
-        &[0x0a, key.len() as u8],
-        key.as_bytes(),
-        &[0x12],
-        &length,
-        &value,
-    ]
-    .concat();
+    let request = [protobuf_field(1, key.as_bytes()), protobuf_field(2, &value)].concat();
     let framed = [&[0][..], &(request.len() as u32).to_be_bytes(), &request].concat();
     body.send_data(framed.into(), true)?;
     let mut answer = answer.await?.into_body();
@@ -98,6 +96,18 @@ async fn put(client: SendRequest<Bytes>, key: u64, value: Vec<u8>) -> Outcome {
         Some(status) if status == "0" => Ok(()),
         _ => Err(format!("etcd has refused a put: {trailers:?}").into()),
     }
+}
+
+/// Encodes a field of bytes: its tag, its length in groups of seven bits, and the bytes.
+fn protobuf_field(number: u8, bytes: &[u8]) -> Vec<u8> {
+    let (mut field, mut length) = (vec![number << 3 | 2], bytes.len());
+    while length >= 0x80 {
+        field.push(0x80 | length as u8);
+        length >>= 7;
+    }
+    field.push(length as u8);
+    field.extend(bytes);
+    field
 }
 
 /// Measures prepared upserts with 64 callers.

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::cluster::{Layout, RunningCluster};
-use super::cost::{Costs, MANY_CALLERS};
+use super::cost::{ALL_LOADS, Costs, MANY_CALLERS, Workload};
 use crate::Outcome;
 use crate::figures::{RESULT, figure, time};
 
@@ -33,7 +33,11 @@ pub(super) async fn run(dir: &Path) -> Outcome {
     };
     let mut cluster = RunningCluster::start(dir, layout).await?;
     let servers = cluster.servers();
-    Costs::measure(layout.name, &servers, &[MANY_CALLERS], cluster.saver()).await?;
+    let saves = Workload {
+        loads: &[MANY_CALLERS],
+        ..ALL_LOADS
+    };
+    Costs::measure(layout.name, &servers, saves, cluster.saver()).await?;
     let before = servers.usage_at_rest().await;
     cluster.testbed.pass(REST).await?;
     let bytes = (servers.usage() - before).bytes * DAY.div_duration_f64(REST);
